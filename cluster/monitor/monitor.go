@@ -69,7 +69,8 @@ type Config struct {
 // Monitor keeps the verdict and the last seconds. Its methods are safe for concurrent use.
 type Monitor struct {
 	Config
-	sampler sampler // used only by Run
+	sampler sampler         // used only by Run
+	logged  verdict.Finding // the last verdict in the log of this leader; used only by Run
 
 	lock     sync.Mutex       // guards the fields below
 	seconds  []verdict.Second // oldest first; elements never change
@@ -79,11 +80,13 @@ type Monitor struct {
 	// followedFrom is the first second that this node got from another leader, if it had none before. Earlier ones are
 	// missing because the node was not there, and not because the bank was closed.
 	followedFrom time.Time
+	local        verdict.Local   // at the last look, without Closed
+	findMissing  func() []uint32 // see WatchQuorum
 }
 
 // New returns a Monitor, and registers its metrics.
 func New(c Config) (*Monitor, error) {
-	m := &Monitor{Config: c}
+	m := &Monitor{Config: c, findMissing: func() []uint32 { return nil }}
 	if err := c.Registerer.Register(collector{m}); err != nil {
 		return nil, fmt.Errorf("monitor: register the metrics: %w", err)
 	}
@@ -100,9 +103,35 @@ func (m *Monitor) Run(ctx context.Context) {
 
 func (m *Monitor) now() time.Time { return m.Node.TimeOf(m.Node.Now()).UTC() }
 
+// WatchQuorum lets the verdict tell a lost quorum from a missing leader. findMissing returns verdict.Local.Missing. It is
+// called only while there is no leader, and may wait for other nodes.
+func (m *Monitor) WatchQuorum(findMissing func() []uint32) {
+	m.lock.Lock()
+	defer m.lock.Unlock()
+	m.findMissing = findMissing
+}
+
+func (m *Monitor) leaderless() bool { return !m.Node.Led() && !m.Node.BetweenLeaders() }
+
+// readLocal reads what Verdict needs and must not wait for.
+func (m *Monitor) readLocal() {
+	m.lock.Lock()
+	findMissing := m.findMissing
+	m.lock.Unlock()
+	local := verdict.Local{Held: m.Node.Status().Counts.Restored != 0}
+	if m.leaderless() {
+		local.Missing = findMissing()
+	}
+	m.lock.Lock()
+	m.local = local
+	m.lock.Unlock()
+}
+
 func (m *Monitor) look() {
+	m.readLocal()
 	now := m.now()
 	if !m.Node.Leading() {
+		m.logged = verdict.Finding{}
 		m.sampler.follow(m.Node, now)
 		if r := m.Leader(); r != nil {
 			m.adopt(r)
@@ -126,12 +155,14 @@ func (m *Monitor) look() {
 	m.lock.Lock()
 	m.seconds, m.last, m.received = seconds, v, time.Now()
 	m.lock.Unlock()
-	if v.Level != previous.Level || v.Cause != previous.Cause {
-		m.log(v)
-	}
+	m.logChange(m.Verdict())
 }
 
-func (m *Monitor) log(v verdict.Verdict) {
+func (m *Monitor) logChange(v verdict.Verdict) {
+	if v.Level == m.logged.Level && v.Cause == m.logged.Cause {
+		return
+	}
+	m.logged = v.Finding
 	level := slog.LevelWarn
 	if v.Level == verdict.Good {
 		level = slog.LevelInfo
@@ -183,12 +214,19 @@ func (m *Monitor) Report() *verdict.Report {
 	return &verdict.Report{Verdict: m.last, Seconds: m.seconds[max(len(m.seconds)-secondsReported, 0):]}
 }
 
-// Verdict returns the present verdict. It waits neither for the journal nor for another node.
+// Verdict returns the present verdict, which is final. It waits neither for the journal nor for another node.
 func (m *Monitor) Verdict() verdict.Verdict {
 	m.lock.Lock()
 	defer m.lock.Unlock()
+	local := m.local
+	local.Closed = closedClasses(m.Node)
+	return m.judged().Complete(local)
+}
+
+// judged returns the leader's verdict, or else this node's own. The lock is held.
+func (m *Monitor) judged() verdict.Verdict {
 	switch age := time.Since(m.received); {
-	case !m.Node.Led() && !m.Node.BetweenLeaders():
+	case m.leaderless():
 		m.own = verdict.Conclude(m.now(), []verdict.Finding{{Level: verdict.Failing, Cause: verdict.NoLeader, Nodes: []uint32{m.ID}}}, m.own)
 	case m.last.At.IsZero(), age > verdict.StaleAfter && m.last.LastMinute == nil:
 		// The leader may be too old to make verdicts. That cannot be once the cluster has statistics.

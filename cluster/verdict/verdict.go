@@ -101,6 +101,8 @@ type Verdict struct {
 	// Share is what the level rests on; nil: nobody has tried lately, or there are no figures.
 	Share *Share `json:"share,omitempty"`
 	Line  *Line  `json:"line,omitempty"` // nil: nobody waits
+
+	judged *Verdict // as it was before Complete; nil: it is not completed
 }
 
 // Share says how many of those who tried have paid. Tried includes those who are in doubt, queued, in line or refused, and

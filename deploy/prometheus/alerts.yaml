@@ -279,3 +279,16 @@ groups:
         annotations:
           summary: 'A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
           action: netbank status says which file must be replaced
+      # Every warning of netbank status, except those that an alert above covers.
+      - alert: NetbankNeedsAttention
+        expr: >-
+          max by (code) (netbank_condition{severity="warning",
+          code!~"no-quorum|coordinator-down|standby-down|worker-too-old|clock-wrong|disk-nearly-full|disk-filling|load-shedding",
+          code!~"core-unreachable|core-answers-unreadable|core-on-standby|core-inquiries-distrusted|node-cut-off|core-silent|core-full",
+          code!~"held|in-doubt|disagreements|journal-filling|gateway-failing|risk-engine-silent|notices-late|notices-lost",
+          code!~"archive-failing|archive-behind|certificate-expires|node-certificate-expires|expires-soon"}) == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: 'netbank status has the warning {{ $labels.code }}'
+          action: netbank status names the node, and says what to do

@@ -252,3 +252,20 @@ tests:
             exp_annotations:
               summary: Less than a tenth of the disk of a is free
               action: 'Enlarge the disks of all coordinators, or keep less: netbank retention set'
+  - name: a lasting warning without an alert of its own gets one ticket, and a note none
+    interval: 1m
+    input_series:
+      - {series: 'netbank_condition{instance="a",code="settings-differ",severity="warning"}', values: 1x10}
+      - {series: 'netbank_condition{instance="b",code="settings-differ",severity="warning"}', values: 1x10}
+      - {series: 'netbank_condition{instance="a",code="archive-key-missing",severity="warning"}', values: 0x10}
+      - {series: 'netbank_condition{instance="a",code="coordinator-behind",severity="warning"}', values: 0x4 1x5}
+      - {series: 'netbank_condition{instance="a",code="disk-filling",severity="warning"}', values: 1x10}
+      - {series: 'netbank_condition{instance="a",code="no-archive",severity="note"}', values: 1x10}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: NetbankNeedsAttention
+        exp_alerts:
+          - exp_labels: {severity: ticket, code: settings-differ}
+            exp_annotations:
+              summary: netbank status has the warning settings-differ
+              action: netbank status names the node, and says what to do

@@ -2564,6 +2564,18 @@ components:
       properties:
         ready: {type: boolean}
         checks: {type: array, items: {$ref: '#/components/schemas/Checked'}}
+    Condition:
+      type: object
+      additionalProperties: false
+      required: [code, severity, scope, text]
+      properties:
+        code: {type: string, description: "A stable code, as in the metric netbank_condition. It can occur more than once, and later versions may add some."}
+        severity: {type: string, enum: [note, warning]}
+        scope: {type: string, enum: [node, cluster]}
+        node: {type: integer, description: "The node that has reported it, if that is not the one that was asked."}
+        text: {type: string, description: "What is wrong, and the remedy."}
+        command: {type: string, description: "A command that may help."}
+        phrase: {$ref: "#/components/schemas/Phrase"}
     Checked:
       type: object
       additionalProperties: false
@@ -2773,6 +2785,8 @@ components:
         ready: {type: boolean}
         verdict: {type: string, description: "Are payments getting through? Or does only this node get no customers? Programs should read health."}
         verdictLevel: {type: string, enum: [good, degraded, failing, unknown], description: "The level of verdict, which is about this node too."}
+        verdictScope: {type: string, enum: [node, cluster], description: "Which matters more now: verdict (node) or health (cluster)."}
+        conditions: {type: array, items: {$ref: '#/components/schemas/Condition'}, description: "All that needs attention, warnings first. It includes advice and cluster.advice."}
         verdictPhrase: {$ref: "#/components/schemas/Phrase"}
         advicePhrases: {$ref: "#/components/schemas/Phrases"}
         advice: {type: array, items: {type: string}}

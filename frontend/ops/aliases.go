@@ -7,6 +7,7 @@ import (
 	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/ops/internal/console"
 	"netbank/frontend/ops/internal/imports"
+	"netbank/internal/health"
 )
 
 // The JSON types of the API, which package api describes.
@@ -60,6 +61,7 @@ type (
 	Fact                  = api.Fact
 	Found                 = api.Found
 	GrantRequest          = api.GrantRequest
+	Condition             = health.Condition
 	Health                = api.Health
 	Imported              = api.Imported
 	InDoubt               = api.InDoubt

@@ -523,7 +523,7 @@ func TestANodeThatCannotReachTheCoreIsNamed(t *testing.T) {
 		t.Errorf("no node reaches the core, and the advice is %+v", got.Advice)
 	}
 	s := nodeStatus{Status: Status{Ready: true, CutOff: []uint32{2, 4}, Reads: &ReadsStatus{Since: since}, Core: CoreStatus{Reachable: true}}}
-	s.judge()
+	s.adviseState()
 	if text := strings.Join(s.Advice, " "); !strings.Contains(text, "cannot reach the core: node 2, node 4") || !strings.Contains(text, "has not reached any coordinator since") {
 		t.Errorf("%s", text)
 	}
@@ -532,7 +532,7 @@ func TestANodeThatCannotReachTheCoreIsNamed(t *testing.T) {
 // Only the core's operators can end a payment about which the core never gives a useful answer.
 func TestStatusSaysWhyPaymentsRemainInDoubt(t *testing.T) {
 	s := nodeStatus{Status: Status{Ready: true, InDoubt: 1, Obstacle: "to a reversal: response code 12"}}
-	s.judge()
+	s.adviseState()
 	if text := strings.Join(s.Advice, " "); !strings.Contains(text, "ask the core's operators") || !strings.Contains(text, "to a reversal: response code 12") {
 		t.Errorf("%s", text)
 	}

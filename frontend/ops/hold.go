@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/phrase"
-	"netbank/cluster/verdict"
 	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/ops/internal/console"
 )
@@ -163,19 +160,6 @@ func (p *port) coverageOf(in *ReconciliationRequest) *command.Coverage {
 		c.FromMs, c.ToMs, c.MarginMs = named.From.UnixMilli(), named.To.UnixMilli(), named.MarginMs
 	}
 	return c
-}
-
-// judgeClosed keeps a bank that is held or closed from being called good, also while nobody tries to pay.
-func (s *nodeStatus) judgeClosed() {
-	if s.Restored != nil && s.Well() {
-		s.setVerdict(verdict.Degraded, phrase.New("verdict.held"))
-	}
-	closed := s.Restored != nil || slices.ContainsFunc(s.Classes, func(c ClassStatus) bool {
-		return c.Refused == gate.Plan.String() && (c.Class == gate.Confirm.String() || c.Class == gate.SignIn.String())
-	})
-	if closed && s.Health != nil && s.Health.Level == verdict.Good {
-		s.Health.Level, s.Health.Text.Headline = verdict.Degraded, s.Verdict
-	}
 }
 
 // closeDisagreements closes many at once.

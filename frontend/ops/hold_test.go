@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"netbank/cluster"
+	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/verdict"
@@ -105,16 +107,24 @@ func TestHold_ReleaseWarnsOfKeysThatCannotBeBlocked(t *testing.T) {
 	}
 }
 
+// The Monitor is that of another program, whose verdict knows of neither.
 func TestStatusDoesNotCallAHeldOrClosedBankGood(t *testing.T) {
-	f := func(s Status, want verdict.Level) {
+	f := func(b *fakeBank, want verdict.Level) {
 		t.Helper()
-		s.Ready, s.Health = true, healthOf(verdict.Verdict{Finding: verdict.Finding{Level: verdict.Good, Cause: verdict.None}})
-		now := nodeStatus{Status: s}
-		if now.judge(); now.VerdictLevel != want || now.Health.Level != want {
+		now := statusAt(t, monitoredPort(t, b, monitorOf(verdict.Finding{Level: verdict.Good, Cause: verdict.None})))
+		if now.VerdictLevel != want || now.Health.Level != want {
 			t.Errorf("%s and %s, want %s", now.VerdictLevel, now.Health.Level, want)
 		}
 	}
-	f(Status{}, verdict.Good)
-	f(Status{Restored: new(time.Now())}, verdict.Degraded)
-	f(Status{Classes: []ClassStatus{{Class: "confirm", Refused: "plan"}}}, verdict.Degraded)
+	f(&fakeBank{}, verdict.Good)
+	f(&fakeBank{status: cluster.Status{Counts: journal.Counts{Restored: 1}}}, verdict.Degraded)
+	f(&fakeBank{refused: map[gate.Class]gate.Reason{gate.Confirm: gate.Plan}}, verdict.Degraded)
+}
+
+func statusAt(t *testing.T, h http.Handler) (s Status) {
+	t.Helper()
+	if err := json.Unmarshal(send(h, "GET", "/api/v1/status", token, "").Body.Bytes(), &s); err != nil {
+		t.Fatal(err)
+	}
+	return s
 }

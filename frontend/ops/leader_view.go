@@ -3,10 +3,11 @@ package ops
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
+
+	"netbank/internal/health"
 )
 
 // leaderViewBytesMax bounds the leader's status or list of members, which has up to about a thousand nodes.
@@ -54,8 +55,7 @@ func adoptMembers(m, theirs *Members) {
 	}
 	// The leader leaves its own warnings out of the list.
 	for _, a := range own.Advice {
-		warns := a.Phrase.Is("advice.node-warns") || a.Phrase.Is("advice.node-not-ready")
-		if warns && a.Phrase.Args["n"].Text == fmt.Sprint(m.Leader) && !slices.ContainsFunc(m.Advice, func(b Advice) bool { return b.Text == a.Text }) {
+		if health.Of(a.Phrase).Node == m.Leader && !slices.ContainsFunc(m.Advice, func(b Advice) bool { return b.Text == a.Text }) {
 			m.Advice = append(m.Advice, a)
 		}
 	}

@@ -73,6 +73,19 @@ func (p *port) checkQuorum() quorumCheck {
 	return quorum
 }
 
+// missingForQuorum returns verdict.Local.Missing.
+func (p *port) missingForQuorum() (nodes []uint32) {
+	if p.Peers == nil {
+		return nil
+	}
+	if quorum := p.checkQuorum(); quorum.needed() > 0 {
+		for _, m := range quorum.missing {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	return nodes
+}
+
 // needed returns how many of the missing coordinators must come back for a quorum.
 func (c quorumCheck) needed() int { return c.voters/2 + 1 - (c.voters - len(c.missing)) }
 

@@ -12,6 +12,7 @@ import (
 	"netbank/cluster/scaling/expansion"
 	"netbank/frontend/money"
 	"netbank/frontend/ops/internal/api"
+	"netbank/internal/health"
 )
 
 // Thresholds for warnings on the cluster page.
@@ -249,14 +250,14 @@ func advise(m *Members, line Node, n ClusterNode, now time.Time) {
 	}
 	if !n.Self { // its own status says it already
 		for _, text := range phrase.Or(n.WarningPhrases, n.Warnings) {
-			addAdvice(m, phrase.New("advice.node-warns", "n", n.Node, "text", text), "")
+			addAdvice(m, phrase.New(health.KeyNodeWarns, "n", n.Node, "text", text), "")
 		}
 	}
 	if !n.Draining.IsZero() {
 		addAdvice(m, phrase.New("advice.node-drained", "n", n.Node, "time", n.Draining, "reason", strings.TrimSuffix(n.DrainReason, ".")),
 			fmt.Sprintf(`netbank node undrain %d --reason "maintenance done"`, line.Node))
 	} else if len(n.NotReady) > 0 && !n.Self {
-		addAdvice(m, phrase.New("advice.node-not-ready", "n", n.Node, "text", phrase.Join("join.clauses", phrase.Or(n.NotReadyPhrases, n.NotReady)...)), "")
+		addAdvice(m, phrase.New(health.KeyNodeNotReady, "n", n.Node, "text", phrase.Join("join.clauses", phrase.Or(n.NotReadyPhrases, n.NotReady)...)), "")
 	}
 }
 

@@ -12,7 +12,7 @@ type metrics struct {
 	unauthenticated prometheus.Counter
 }
 
-func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
+func newMetrics(registerer prometheus.Registerer, conditions prometheus.Collector) (*metrics, error) {
 	m := &metrics{
 		actions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "netbank_operator_verbs_total",
@@ -26,7 +26,7 @@ func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 	if registerer == nil {
 		return m, nil
 	}
-	for _, c := range []prometheus.Collector{m.actions, m.unauthenticated} {
+	for _, c := range []prometheus.Collector{m.actions, m.unauthenticated, conditions} {
 		if err := registerer.Register(c); err != nil {
 			return nil, fmt.Errorf("ops: registering metrics: %w", err)
 		}

@@ -140,7 +140,8 @@ type Config struct {
 	Advice func() []string
 	// LeaderAdvice is like Advice, for what the leader knows about the whole cluster. The status of every node repeats it.
 	LeaderAdvice func() []string
-	// AdvicePhrases and LeaderAdvicePhrases are the same for advice that the console can translate.
+	// AdvicePhrases and LeaderAdvicePhrases are the same for advice that the console can translate. Each piece of advice is a
+	// condition, whose code follows from the key of its phrase, or else is "other".
 	AdvicePhrases, LeaderAdvicePhrases func() []*phrase.Phrase
 	// Extra has further handlers by pattern, such as the demo phone of netbank-lab. The status page links to each.
 	Extra map[string]http.Handler
@@ -263,8 +264,11 @@ func New(c Config) (http.Handler, error) {
 	p.importer = imports.Importer{Bank: c.Bank, Credentials: c.Credentials, Partners: c.Partners, Mandates: c.Mandates}
 	p.statements = statement.NewSource(c.Statements)
 	var err error
-	if p.metrics, err = newMetrics(c.Registerer); err != nil {
+	if p.metrics, err = newMetrics(c.Registerer, &conditionCollector{read: p.conditions}); err != nil {
 		return nil, err
+	}
+	if m, final := c.Monitor.(finalMonitor); final {
+		m.WatchQuorum(p.missingForQuorum)
 	}
 	mux := http.NewServeMux()
 	for _, r := range append(p.routes(), p.consoleRoutes(mux)...) {

@@ -19,6 +19,10 @@ type probeCall[T any] struct {
 
 // call returns the result of f, or since when it has been pending.
 func (g *probe[T]) call(f func() T) (value T, since time.Time, ok bool) {
+	return g.callWithin(GlanceTimeout, f)
+}
+
+func (g *probe[T]) callWithin(wait time.Duration, f func() T) (value T, since time.Time, ok bool) {
 	g.lock.Lock()
 	a := g.pending
 	if a == nil {
@@ -33,7 +37,7 @@ func (g *probe[T]) call(f func() T) (value T, since time.Time, ok bool) {
 		}()
 	}
 	g.lock.Unlock()
-	limit := time.NewTimer(GlanceTimeout)
+	limit := time.NewTimer(wait)
 	defer limit.Stop()
 	select {
 	case <-a.done:

@@ -4,27 +4,33 @@ import (
 	"net/http"
 	"time"
 
+	"netbank/cluster/monitor"
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops/internal/api"
 )
 
 func healthOf(v verdict.Verdict) *Health { return &Health{Verdict: v, Text: v.Text(verdict.English)} }
 
-// health returns the verdict; nil: there is no monitor. Without a leader, it finds out whether a quorum is missing.
-func (p *port) health() *Health {
+// finalMonitor is a Monitor whose verdict is final. Monitor itself is released, and cannot gain the method.
+type finalMonitor interface {
+	WatchQuorum(findMissing func() []uint32)
+}
+
+var _ finalMonitor = (*monitor.Monitor)(nil)
+
+// health returns the verdict; nil: there is no monitor. That of another program's Monitor is completed with local.
+func (p *port) health(local verdict.Local) *Health {
 	if p.Monitor == nil {
 		return nil
 	}
 	v := p.Monitor.Verdict()
-	if v.Cause == verdict.NoLeader && p.Peers != nil {
-		if quorum := p.checkQuorum(); quorum.voters > 0 && quorum.needed() > 0 {
-			v.Cause, v.Nodes = verdict.NoQuorum, nil
-			for _, m := range quorum.missing {
-				v.Nodes = append(v.Nodes, m.Node)
-			}
-		}
+	if _, final := p.Monitor.(finalMonitor); final {
+		return healthOf(v)
 	}
-	return healthOf(v)
+	if v.Cause == verdict.NoLeader {
+		local.Missing = p.missingForQuorum()
+	}
+	return healthOf(v.Complete(local))
 }
 
 // series answers from this node, so it works without a leader. Only a worker has to ask the leader for the minutes.
@@ -68,6 +74,6 @@ func (p *port) ownSeries(w http.ResponseWriter, r *http.Request) {
 		}
 		s.Samples = append(s.Samples, minutes...)
 	}
-	s.Health = p.health()
+	s.Health = p.health(verdict.Local{})
 	answer(w, http.StatusOK, s)
 }

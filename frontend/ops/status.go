@@ -1,19 +1,13 @@
 package ops
 
 import (
-	"fmt"
 	"slices"
-	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
-	"netbank/cluster/scaling/expansion"
-	"netbank/cluster/verdict"
-	"netbank/frontend/money"
-	"netbank/frontend/ops/internal/api"
 )
 
 // nodeStatus is a Status with what is needed only to judge it.
@@ -81,7 +75,8 @@ func (p *port) statusWith(leader *Status) (Status, bool) {
 		_, found := p.Levers.Watch()
 		now.Bottleneck = limitOf(found)
 	}
-	now.Health, now.Drill = p.health(), p.Drill
+	now.Health = p.health(now.local())
+	now.Drill = p.Drill
 	if p.ArchiveStatus != nil {
 		now.Archive = p.ArchiveStatus()
 	}
@@ -96,6 +91,10 @@ func (p *port) statusWith(leader *Status) (Status, bool) {
 		}
 	}
 	now.judge()
+	now.adviseState()
+	if !ok {
+		now.advise(phrase.New("advice.unresponsive"))
+	}
 	if leader == nil {
 		now.LeaderAdvicePhrases = adviceFrom(p.LeaderAdvicePhrases, p.LeaderAdvice)
 		now.LeaderAdvice = phrase.Texts(now.LeaderAdvicePhrases)
@@ -105,178 +104,8 @@ func (p *port) statusWith(leader *Status) (Status, bool) {
 		now.Expiring = p.Expiring()
 		now.advise(expiryAdvice(now.Expiring)...)
 	}
+	now.completeConditions(leader)
 	return now.Status, ok
-}
-
-// adviceFrom asks the functions of Config that are set.
-func adviceFrom(phrases func() sentences, texts func() []string) (all sentences) {
-	if phrases != nil {
-		all = phrases()
-	}
-	if texts != nil {
-		all = slices.Concat(all, phrase.Or(nil, texts()))
-	}
-	return all
-}
-
-func (s *nodeStatus) setVerdict(level verdict.Level, headline *phrase.Phrase) {
-	s.VerdictLevel, s.VerdictPhrase, s.Verdict = level, headline, headline.String()
-}
-
-func (s *nodeStatus) advise(advice ...*phrase.Phrase) {
-	s.AdvicePhrases, s.Advice = append(s.AdvicePhrases, advice...), append(s.Advice, phrase.Texts(advice)...)
-}
-
-// judge sets the verdict on "are payments getting through?", and the advice.
-func (s *nodeStatus) judge() {
-	s.setVerdict(verdict.Good, phrase.New("verdict.well"))
-	s.Advice, s.AdvicePhrases = []string{}, nil
-	if s.Drill {
-		s.advise(phrase.New("node.drill"))
-	}
-	last := false // no other node can take this one's customers
-	if s.Cluster != nil {
-		others, _ := api.Without(s.Cluster, s.Cluster.Self)
-		last = others == 0
-	}
-	for _, c := range s.Checks {
-		switch {
-		case c.OK:
-			continue
-		case !slices.Contains(s.onlyHere, c.Name) || last:
-			s.setVerdict(verdict.Failing, phrase.New("verdict.failing"))
-		case s.Well():
-			s.setVerdict(verdict.Degraded, phrase.New("verdict.others-serve"))
-		}
-		s.advise(c.Phrase.Or(c.Problem()))
-	}
-	if c := s.Cluster; c != nil && !c.Alone && c.Leader == 0 && s.VerdictLevel == verdict.Failing { // the others may have a leader
-		s.setVerdict(verdict.Failing, phrase.New("verdict.failing-here"))
-	}
-	if s.Ready {
-		s.judgeClasses()
-	}
-	if s.Storage.Full() && s.Well() {
-		s.setVerdict(verdict.Degraded, phrase.New("verdict.bank-full"))
-	}
-	if s.electing && s.Well() {
-		s.setVerdict(verdict.Unknown, phrase.New("verdict.electing"))
-		s.advise(phrase.New("advice.leader-lost"))
-	}
-	if l := s.Line; l != nil && l.Closed && l.Waiting > 0 {
-		line := phrase.New("advice.line", "n", money.Grouped(int64(l.Waiting)), "rate", fmt.Sprintf("%.3g", l.PerSecond))
-		if s.Well() && (s.Health == nil || s.Health.Level == verdict.Good || s.Health.Cause == verdict.AtCapacity || s.Health.Cause == verdict.AtCeiling) {
-			line = phrase.Join("join.sentences", line, phrase.New("advice.line-normal"))
-		}
-		s.advise(line)
-	}
-	// Calls wait for the core now and then on any day, which calls for nothing while the verdict finds no cause.
-	calm := s.Health != nil && s.Health.Cause == verdict.None
-	if l := s.Bottleneck; l != nil && l.Advice() != "" && !s.diagnosed() && (!calm || l.What != expansion.LimitCore.String()) {
-		s.advise(phrase.New("advice.bottleneck", "what", l.Phrase.Or(l.Text), "advice", api.LimitAdviceOf(l)))
-	}
-	if s.leaving != nil {
-		s.advise(s.leaving)
-	}
-	if len(s.CutOff) > 0 && s.Core.Reachable { // otherwise it is hardly their networks, and a check has said it
-		s.advise(phrase.New("advice.cut-off", "nodes", api.NodesOf(s.CutOff)))
-	}
-	if r := s.Reads; r != nil && r.Node == 0 {
-		s.advise(phrase.New("advice.reads", "time", r.Since))
-	}
-	s.advise(slices.Concat(s.Disk.Phrases(), s.Storage.Phrases(), s.Upgrade.Phrases())...)
-	if s.clock != nil && !s.Clock.Stopped { // or a check has said it
-		s.advise(s.clock)
-	}
-	s.judgePayments()
-	s.judgeOutcomes()
-	s.judgeClosed()
-}
-
-// diagnosed reports whether the verdict names a cause. Then only the verdict says whether more nodes would help.
-func (s *nodeStatus) diagnosed() bool {
-	return s.Health != nil && (s.Health.Level == verdict.Degraded || s.Health.Level == verdict.Failing)
-}
-
-// judgeOutcomes replaces a headline that says that customers are served, if the verdict on the whole cluster says otherwise.
-func (s *nodeStatus) judgeOutcomes() {
-	h := s.Health
-	if h == nil || !(h.Level != verdict.Good && s.Well() || h.Level == verdict.Failing && s.VerdictPhrase.Is("verdict.others-serve")) {
-		return
-	}
-	level := h.Level
-	if h.Cause == verdict.NodeDown { // "Payments are getting through, but …"
-		level = verdict.Good
-	}
-	s.setVerdict(level, phrase.Untranslated(h.Text.Headline)) // Health has its cause, from which it is translated
-}
-
-// webhooksLateAfter is the lag of webhooks from which the status has advice on it.
-const webhooksLateAfter = time.Minute
-
-// proposalsAdvised is how many of the decisions that wait for a second operator the advice names.
-const proposalsAdvised = 5
-
-// judgePayments advises on the payments that need a person.
-func (s *nodeStatus) judgePayments() {
-	if s.Restored != nil {
-		s.advise(phrase.New("advice.restored", "time", *s.Restored), phrase.New("advice.restored-held"))
-		if s.hold != nil {
-			s.advise(s.hold.NextPhrase)
-		}
-	}
-	if s.InDoubt > 0 {
-		advice := phrase.New("advice.in-doubt")
-		if s.Obstacle != "" {
-			advice = phrase.Join("join.sentences", advice, phrase.New("advice.obstacle", "answer", s.ObstaclePhrase.Or(s.Obstacle)))
-		}
-		s.advise(advice)
-	}
-	for _, p := range s.Proposals[:min(len(s.Proposals), proposalsAdvised)] {
-		s.advise(phrase.New("advice.proposal", "operator", p.Operator, "time", p.Expires, "command", approveCommand(p.Request)))
-	}
-	if more := len(s.Proposals) - proposalsAdvised; more > 0 {
-		s.advise(phrase.New("advice.proposals", "n", more))
-	}
-	if s.Disagreements > 0 {
-		s.advise(phrase.New("advice.disagreements"))
-	}
-	if lag := time.Duration(s.OutboxLagSeconds) * time.Second; lag >= webhooksLateAfter {
-		s.advise(phrase.New("advice.webhooks-late", "lag", lag))
-	}
-}
-
-// judgeClasses looks at what is refused. What an operator has closed is no fault of the core's.
-func (s *nodeStatus) judgeClasses() {
-	plan := gate.Plan.String()
-	for _, c := range s.Classes {
-		switch {
-		case c.Refused == "":
-			continue
-		case c.Class == gate.Confirm.String():
-			s.setVerdict(verdict.Degraded, phrase.New("verdict.confirmations", "code", phrase.Word("word.refusal", c.Refused)))
-			switch c.Refused {
-			case plan, gate.NoLeader.String(): // see below; and a leader that stays away fails a check
-			case gate.Breaker.String():
-				if !slices.ContainsFunc(s.Checks, func(c Checked) bool { return c.Name == "core" && !c.OK }) { // which says it
-					s.advise(phrase.New("advice.no-connection"))
-				}
-			case gate.Stalled.String():
-				s.advise(phrase.New("advice.core-silent"))
-			default:
-				if !s.diagnosed() {
-					s.advise(phrase.New("advice.core-full"))
-				}
-			}
-		case c.Class == gate.Inquiry.String() && c.Refused == gate.Stalled.String() && s.Well():
-			s.advise(phrase.New("advice.no-balances"))
-		case c.Class == gate.SignIn.String() && c.Refused == plan && s.Well():
-			s.setVerdict(verdict.Degraded, phrase.New("verdict.sign-in-closed", "code", phrase.Word("word.refusal", plan)))
-		}
-		if c.Refused == plan && !slices.Contains(s.closedByPlan, c.Class) { // which has its own advice
-			s.advise(phrase.New("advice.closed", "class", phrase.Word("word.class", c.Class), "name", c.Class))
-		}
-	}
 }
 
 func (p *port) statusOf(s cluster.Status) nodeStatus {

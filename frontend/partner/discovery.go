@@ -25,7 +25,7 @@ func (a *API) discoveryStatus(ctx *fasthttp.RequestCtx) {
 	status, reason := a.serviceStatus(express)
 	var v verdict.Verdict
 	if a.verdict != nil {
-		v = a.verdict()
+		v = a.verdict().ForPartners()
 	}
 	if by := statusBy(v, express); status == "OK" || status == "BUSY" && by != "OK" {
 		status = by

@@ -80,7 +80,7 @@ func (a *API) channel(express bool, wait journal.Millis, classes ...gate.Class) 
 		}
 	}
 	if a.verdict != nil {
-		status := statusBy(a.verdict(), express)
+		status := statusBy(a.verdict().ForPartners(), express)
 		c.Busy, c.Closed = c.Busy || status == "PARTIAL_FAILURE", c.Closed || status == "UNAVAILABLE"
 	}
 	return c

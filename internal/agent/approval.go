@@ -6,7 +6,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
-	"netbank/cluster/phrase"
+	"netbank/internal/health"
 )
 
 // approvalEvery is the time between two attempts to put --scale-approval into the journal.
@@ -24,10 +24,10 @@ func (a *Agent) commitApprovalFlag(ctx context.Context) {
 	}
 }
 
-// approvalAdvice says that the flag has no effect, which its operator would not expect.
-func (a *Agent) approvalAdvice() []*phrase.Phrase {
+// approvalConditions says that the flag has no effect, which its operator would not expect.
+func (a *Agent) approvalConditions() []health.Condition {
 	if a.config.ScaleApproval && !a.node.Worker() && a.node.Operators().Rule == journal.ApprovalOff {
-		return []*phrase.Phrase{phrase.New("advice.approval-flag")}
+		return []health.Condition{health.New("advice.approval-flag")}
 	}
 	return nil
 }

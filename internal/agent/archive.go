@@ -13,6 +13,7 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
 	"netbank/internal/archive"
+	"netbank/internal/health"
 )
 
 // checkArchive looks at a directory. The node itself finds out whether it is shared.
@@ -70,36 +71,30 @@ func (a *Agent) archiveStatus() *ops.ArchiveStatus {
 	return out
 }
 
-// archiveWarnings says what is wrong with the archive at this node. The other nodes repeat it.
-func (a *Agent) archiveWarnings() (all []*phrase.Phrase) {
+// archiveConditions says what is wrong with the archive at this node.
+func (a *Agent) archiveConditions() (all []health.Condition) {
 	if a.archive == nil {
 		return nil
 	}
 	s := a.archive.Status()
 	switch {
 	case s.Err != nil && s.Leading:
-		all = append(all, phrase.New("node.archive.failing", "error", phrase.Quote(s.Err)))
+		all = append(all, health.New("node.archive.failing", "error", phrase.Quote(s.Err)))
 	case s.Err != nil:
-		all = append(all, phrase.New("node.archive.unseen", "error", phrase.Quote(s.Err)))
+		all = append(all, health.New("node.archive.unseen", "error", phrase.Quote(s.Err)))
 	}
 	switch {
 	case s.Lag <= lagMax:
 	case s.Reaches.IsZero():
-		all = append(all, phrase.New("node.archive.nothing"))
+		all = append(all, health.New("node.archive.nothing"))
 	default:
-		all = append(all, phrase.New("node.archive.behind", "time", s.Reaches))
+		all = append(all, health.New("node.archive.behind", "time", s.Reaches))
 	}
 	if lost := without(s.Keys, a.key.IDs()); len(lost) > 0 {
-		all = append(all, phrase.New("node.archive.key-missing", "keys", strings.Join(lost, ", ")))
+		all = append(all, health.New("node.archive.key-missing", "keys", strings.Join(lost, ", ")))
 	}
-	return all
-}
-
-// archiveAdvice is for this node's own status.
-func (a *Agent) archiveAdvice() []*phrase.Phrase {
-	all := a.archiveWarnings()
-	if a.archive != nil && a.archive.Status().SharesDisk {
-		all = append(all, phrase.New("node.archive.same-disk", "place", a.archivePlace))
+	if s.SharesDisk {
+		all = append(all, health.New("node.archive.same-disk", "place", a.archivePlace))
 	}
 	return all
 }

@@ -7,17 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"netbank/cluster"
 	"netbank/cluster/expiry"
 	"netbank/cluster/phrase"
-	"netbank/frontend/ops"
 	"netbank/internal/agent/config"
+	"netbank/internal/health"
 )
 
 const (
@@ -140,7 +138,7 @@ func (a *Agent) watchCertificates() error {
 			return fmt.Errorf("bank: registering metrics: %w", err)
 		}
 	}
-	for _, text := range a.certificateAdvice() {
+	for _, text := range a.certificateConditions() {
 		a.logger.Warn("bank: " + text.Text)
 	}
 	return nil
@@ -165,27 +163,15 @@ func (a *Agent) reloadFiles() {
 	}
 }
 
-// warnings lists what needs an operator's attention at this node, for the list of nodes at the leader.
-func (a *Agent) warnings(s *cluster.Status) []*phrase.Phrase {
-	all := slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.riskAdvice(), a.certificateAdvice(), a.archiveWarnings(), ops.DiskStatusOf(&s.Replica).Phrases())
-	if s.Role == "leader" { // so that every node shows it, also an old one
-		all = append(all, ops.UpgradeOf(s.Upgrade).Phrases()...)
-	}
-	if s.Clock.Remedy != "" && !s.Clock.Stopped { // or it is among the reasons why the node is not ready
-		all = append(all, s.Clock.Phrase.Or(s.Clock.Remedy))
-	}
-	return all
-}
-
-// certificateAdvice says which certificates must be replaced soon, and what happens otherwise.
-func (a *Agent) certificateAdvice() (all []*phrase.Phrase) {
+// certificateConditions says which certificates must be replaced soon, and what happens otherwise.
+func (a *Agent) certificateConditions() (all []health.Condition) {
 	for _, c := range a.certificates {
 		key, end := "node.certificate.expires", c.now().NotAfter
 		if time.Until(end) <= 0 {
 			key = "node.certificate.expired"
 		}
 		if endsSoon(end) {
-			all = append(all, phrase.New(key, "name", c.name, "file", c.file, "day", day(end), "loss", phrase.Word("node.certificate", c.name)))
+			all = append(all, health.New(key, "name", c.name, "file", c.file, "day", day(end), "loss", phrase.Word("node.certificate", c.name)))
 		}
 	}
 	return all

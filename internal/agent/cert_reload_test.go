@@ -22,6 +22,7 @@ import (
 	"netbank/cluster/replica"
 	"netbank/frontend/ops"
 	"netbank/internal/agent/config"
+	"netbank/internal/health"
 )
 
 // NewCertificate writes a certificate that is good for an hour, and its key.
@@ -113,7 +114,7 @@ func TestTheTokenIsTheOneThatIsInTheFile(t *testing.T) {
 
 func TestTheLeaderIsToldOfANodesDiskAndClock(t *testing.T) {
 	s := cluster.Status{Replica: replica.Stats{DiskFree: 1 << 20, DiskLow: 1 << 30}, Clock: cluster.ClockStatus{Remedy: "set the clock right"}}
-	all := strings.Join(phrase.Texts(new(Agent).warnings(&s)), "\n")
+	all := strings.Join(phrase.Texts(reportedWarnings(nil, &s)), "\n")
 	if !strings.Contains(all, "nearly full: 1 MB are free") || !strings.Contains(all, "set the clock right") {
 		t.Errorf("the leader is told %q", all)
 	}
@@ -124,7 +125,7 @@ func TestOperatorsAreToldOfCertificatesThatExpireAndHaveExpired(t *testing.T) {
 		t.Helper()
 		a := new(Agent)
 		a.trackCertificate("operator", "operator.pem", func() *x509.Certificate { return &x509.Certificate{NotAfter: time.Now().Add(left)} })
-		all := strings.Join(phrase.Texts(a.warnings(new(cluster.Status))), "\n")
+		all := strings.Join(phrase.Texts(health.Phrases(a.certificateConditions(), health.Node)), "\n")
 		for _, part := range want {
 			if !strings.Contains(all, part) {
 				t.Errorf("%q is missing in %q", part, all)

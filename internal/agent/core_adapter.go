@@ -15,6 +15,7 @@ import (
 	"netbank/core-adapter/corelink"
 	"netbank/core-adapter/guard"
 	"netbank/internal/failover"
+	"netbank/internal/health"
 )
 
 // core adapts a coreadapter.Core to the interface of package cluster. Neither package knows the other.
@@ -100,23 +101,23 @@ func (c core) Balance(ctx context.Context, account, currency string) (journal.Mo
 	return journal.Money{Minor: minor, Currency: currency}, err
 }
 
-// coreAdvice tells operators what the guard has found out about the core.
-func (a *Agent) coreAdvice() (all []*phrase.Phrase) {
+// coreConditions tells operators what the guard has found out about the core.
+func (a *Agent) coreConditions() (all []health.Condition) {
 	if a.link == nil {
 		return nil
 	}
 	if a.onStandby() {
-		all = append(all, phrase.New("node.core-standby"))
+		all = append(all, health.New("node.core-standby"))
 	}
 	switch cause := a.link.Unreadable(); {
 	case cause == nil || a.link.Suspended(): // then a check says it
 	case errors.Is(cause, guard.ErrUndecided):
-		all = append(all, phrase.New("node.core-undecided", "error", cause))
+		all = append(all, health.New("node.core-undecided", "error", cause))
 	default:
-		all = append(all, phrase.New("node.core-unreadable", "error", cause, "remedy", phrase.New("check.do.dialect")))
+		all = append(all, health.New("node.core-unreadable", "error", cause, "remedy", phrase.New("check.do.dialect")))
 	}
 	if why := a.link.Distrust(); why != "" {
-		all = append(all, phrase.New("node.core-distrusted", "error", phrase.Untranslated(why)))
+		all = append(all, health.New("node.core-distrusted", "error", phrase.Untranslated(why)))
 	}
 	return all
 }

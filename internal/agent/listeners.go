@@ -6,12 +6,12 @@ import (
 	"net"
 	"syscall"
 
-	"netbank/cluster/phrase"
 	"netbank/frontend/customer"
 	"netbank/frontend/edge"
 	"netbank/frontend/ops"
 	"netbank/frontend/partner"
 	"netbank/internal/exit"
+	"netbank/internal/health"
 )
 
 // listeners are the listeners.
@@ -100,11 +100,11 @@ func (a *Agent) serveMetrics() (stop func(), err error) {
 	return port.Close, nil
 }
 
-// proxyAdvice says that customers seem to come through a proxy that is not trusted, if they do.
-func (a *Agent) proxyAdvice() (advice []*phrase.Phrase) {
+// proxyConditions says that customers seem to come through a proxy that is not trusted, if they do.
+func (a *Agent) proxyConditions() (advice []health.Condition) {
 	for _, l := range a.arrivals.listeners {
 		if text := l.ProxyPhrase(); text != nil {
-			advice = append(advice, text)
+			advice = append(advice, health.Of(text))
 		}
 	}
 	return advice

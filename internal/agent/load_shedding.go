@@ -11,8 +11,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
+	"netbank/internal/health"
 	"netbank/session/derive"
 )
 
@@ -27,10 +27,10 @@ func (a *Agent) watchShedding() error {
 	return nil
 }
 
-// sheddingAdvice says that new payments are refused, if they are.
-func (a *Agent) sheddingAdvice() []*phrase.Phrase {
+// sheddingConditions says that new payments are refused, if they are.
+func (a *Agent) sheddingConditions() []health.Condition {
 	if part := a.shedder.Part(); part > 0 {
-		return []*phrase.Phrase{phrase.New("node.shedding", "percent", fmt.Sprintf("%.0f", 100*part))}
+		return []health.Condition{health.New("node.shedding", "percent", fmt.Sprintf("%.0f", 100*part))}
 	}
 	return nil
 }
@@ -43,10 +43,10 @@ func (a *Agent) contention() derive.Contention {
 	return a.hashing.Contention()
 }
 
-// contentionAdvice says that other programs take this node's processors, if they do.
-func (a *Agent) contentionAdvice() []*phrase.Phrase {
+// contentionConditions says that other programs take this node's processors, if they do.
+func (a *Agent) contentionConditions() []health.Condition {
 	if a.contention().Lasting {
-		return []*phrase.Phrase{phrase.New("node.contention")}
+		return []health.Condition{health.New("node.contention")}
 	}
 	return nil
 }

@@ -31,11 +31,11 @@ func TestProcessorTimeOfAProcessIsThatOfItsThreads(t *testing.T) {
 
 func TestOperatorIsToldWhenNewPaymentsAreRefused(t *testing.T) {
 	a := new(Agent)
-	if got := a.sheddingAdvice(); got != nil {
+	if got := a.sheddingConditions(); got != nil {
 		t.Errorf("%q", got)
 	}
 	a.shedder.Observe(edge.Used{Own: edge.ShedEvery, Waits: edge.ShedEvery})
-	if got := a.sheddingAdvice(); len(got) != 1 || !strings.Contains(got[0].Text, "refuses 50 % of new payments") {
+	if got := a.sheddingConditions(); len(got) != 1 || !strings.Contains(got[0].Text, "refuses 50 % of new payments") {
 		t.Errorf("%q", got)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"netbank/cluster/membership"
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
-	"netbank/internal/agent/config"
 	"netbank/internal/exit"
 )
 
@@ -82,8 +81,8 @@ func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 	c := &a.config
 	local := membership.LocalStatus{
 		Version: c.Version, Operator: c.OperatorURL(), Customers: c.CustomerAddr, Partners: c.PartnerAddr,
-		WarningPhrases: a.warnings(s), Serving: a.activity.served.Load(), Left: a.left(), Pressure: a.pressure.Load(),
-		CoreSilent: silent(s), Checksums: c.SettingChecksums(), Activity: a.ownActivity(), Verdict: a.monitor.Report(), Capacity: a.capacity.Report(),
+		WarningPhrases: reportedWarnings(a.conditions(), s), Serving: a.activity.served.Load(), Left: a.left(), Pressure: a.pressure.Load(),
+		CoreSilent: a.judgedSilent(), Checksums: c.SettingChecksums(), Activity: a.ownActivity(), Verdict: a.monitor.Report(), Capacity: a.capacity.Report(),
 	}
 	local.Expiring = a.expiring().report
 	local.Standby, local.Idle = c.Standby, a.drainState.idle.Load()
@@ -95,9 +94,6 @@ func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 		if err := check.Ask(); err != nil && check.Name != standbyCheck && !(errors.As(err, &fault) && fault.Serves) { // as in /readyz
 			local.NotReadyPhrases = append(local.NotReadyPhrases, phrase.Quote(err))
 		}
-	}
-	if !a.node.Leading() {
-		local.WarningPhrases = append(local.WarningPhrases, config.Drift(local.Checksums, a.member.LeaderReport().Checksums)...)
 	}
 	local.NotReady, local.Warnings = phrase.Texts(local.NotReadyPhrases), phrase.Texts(local.WarningPhrases)
 	return local

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"bytes"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -59,11 +58,6 @@ func (a *Agent) openMonitor(levers ops.Levers) (err error) {
 	a.background.Go(func() { a.monitor.Run(a.backgroundCtx) })
 	a.background.Go(func() { a.capacity.Run(a.backgroundCtx) })
 	return nil
-}
-
-// verdictNames reports whether the present verdict has a finding with a cause.
-func (a *Agent) verdictNames(cause verdict.Cause) bool {
-	return slices.ContainsFunc(a.monitor.Verdict().Findings(), func(f verdict.Finding) bool { return f.Cause == cause })
 }
 
 func bottleneckOf(found *expansion.Finding) verdict.Bottleneck {

@@ -11,8 +11,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/cluster/journal"
-	"netbank/cluster/phrase"
 	"netbank/frontend/customer"
+	"netbank/internal/health"
 	"netbank/internal/notices"
 )
 
@@ -93,17 +93,17 @@ func (a *Agent) watchRush(ctx context.Context, rush *atomic.Bool) {
 	}
 }
 
-// noticesAdvice says that customers' notices are late or lost.
-func (a *Agent) noticesAdvice() (advice []*phrase.Phrase) {
+// noticesConditions says that customers' notices are late or lost.
+func (a *Agent) noticesConditions() (advice []health.Condition) {
 	sender := a.notices.Load()
 	if sender == nil {
 		return nil
 	}
 	if lag := sender.Lag(); lag >= NoticesLateAfter {
-		advice = append(advice, phrase.New("node.notices-late", "lag", lag.Round(time.Second)))
+		advice = append(advice, health.New("node.notices-late", "lag", lag.Round(time.Second)))
 	}
 	if _, at := sender.Gaps(); at != 0 && a.node.Now()-at < journal.Millis(noticesLostFor.Milliseconds()) {
-		advice = append(advice, phrase.New("node.notices-lost", "time", a.node.TimeOf(at)))
+		advice = append(advice, health.New("node.notices-lost", "time", a.node.TimeOf(at)))
 	}
 	return advice
 }

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"netbank/frontend/edge"
 	"netbank/frontend/ops"
 	"netbank/frontend/report"
+	"netbank/internal/health"
 	"netbank/session"
 	"netbank/session/derive"
 )
@@ -54,20 +54,15 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Location: time.Local, Logger: a.logger, Drill: c.Drill,
 		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.notifyOfCredentials(),
 		Checks: a.checks(), Checked: func() { a.arrivals.checks.Add(1) }, Started: func() bool { return a.pages.Load() != nil },
-		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvicePhrases: a.leaderAdvice, AdvicePhrases: func() []*phrase.Phrase {
-			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(),
-				a.contentionAdvice(), a.proxyAdvice(), a.riskAdvice(), a.approvalAdvice(), a.referenceRangeAdvice(), a.archiveAdvice())
-		},
+		Extra: c.Lab.Operator, Backup: a.backup,
+		AdvicePhrases:       func() []*phrase.Phrase { return health.Phrases(a.conditions(), health.Node) },
+		LeaderAdvicePhrases: func() []*phrase.Phrase { return health.Phrases(a.conditions(), health.Cluster) },
 	})
 	if err != nil {
 		return err
 	}
 	a.port.Handle(handler)
 	return nil
-}
-
-func (a *Agent) leaderAdvice() []*phrase.Phrase {
-	return slices.Concat(a.rekeyAdvice(), a.noticesAdvice(), a.standbyAdvice())
 }
 
 func (a *Agent) fullDisks() (nodes []journal.NodeID) {

@@ -2,10 +2,12 @@ package agent
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/phrase"
+	"netbank/cluster/verdict"
 	"netbank/core-adapter/guard"
 	"netbank/frontend/ops"
 )
@@ -117,19 +119,17 @@ func (a *Agent) checkLeader() error {
 	return onlyHere(phrase.New("check.not-connected", "n", uint32(leader)), phrase.New("check.do.network"))
 }
 
-// silentAfter is how long the core must have answered nothing before operators are told. The gate acts much earlier, and a
-// pause of the core's is no outage.
-const silentAfter = 3 * time.Second
-
-// silent reports whether the core answers nothing although it is being asked, as seen by a leader.
-func silent(s *cluster.Status) bool {
-	return s.Gate.Stalled && s.Gate.Taken > 0 && s.Gate.Silent >= silentAfter
+// judgedSilent reports whether the verdict says that the core has stopped answering. A short pause of the core is not failing.
+func (a *Agent) judgedSilent() bool {
+	return slices.ContainsFunc(a.monitor.Verdict().Findings(), func(f verdict.Finding) bool {
+		return f.Cause == verdict.CoreSilent && f.Level == verdict.Failing
+	})
 }
 
-// coreSilent reports what silent says at the leader.
+// coreSilent reports what judgedSilent says at the leader, whose version may make no verdicts.
 func (a *Agent) coreSilent(own *cluster.Status) bool {
 	if a.member == nil || own.Role == "leader" {
-		return silent(own)
+		return a.judgedSilent()
 	}
 	return a.member.LeaderReport().CoreSilent
 }

@@ -16,6 +16,7 @@ import (
 	"netbank/cluster/journal/command"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
+	"netbank/internal/health"
 	"netbank/session"
 )
 
@@ -82,20 +83,25 @@ func (a *Agent) followKeyEncryptionKey() {
 	}
 }
 
-// rekeyAdvice says how far the replacement of the key-encryption key is.
-func (a *Agent) rekeyAdvice() []*phrase.Phrase {
+// rekeyConditions says how far the replacement of the key-encryption key is.
+func (a *Agent) rekeyConditions() []health.Condition {
 	advice := a.rekeying.Load()
 	if advice == nil {
 		return nil
 	}
+	if health.Of(advice).Code == health.KeyRotationDone {
+		advice = cmp.Or(a.oldKeysNeeded(), advice)
+	}
+	return []health.Condition{health.Of(advice)}
+}
+
+// oldKeysNeeded returns why old key-encryption keys must stay although no secret needs them; nil: they need not.
+func (a *Agent) oldKeysNeeded() *phrase.Phrase {
 	// A notice from before the last two passes may have its phone under the old key.
-	if sender := a.notices.Load(); advice.Is("node.rekey.done") && sender != nil && sender.Lag() >= RekeyEvery {
-		advice = phrase.New("node.rekey.notices")
+	if sender := a.notices.Load(); sender != nil && sender.Lag() >= RekeyEvery {
+		return phrase.New("node.rekey.notices")
 	}
-	if advice.Is("node.rekey.done") {
-		advice = cmp.Or(a.archiveKeepsKeys(), advice)
-	}
-	return []*phrase.Phrase{advice}
+	return a.archiveKeepsKeys()
 }
 
 // rekeyOnce takes the next step. It returns what to tell operators, and whether the old key is not needed any more.

@@ -4,9 +4,8 @@ import (
 	"strconv"
 
 	"netbank/cluster/journal"
-	"netbank/cluster/phrase"
-	"netbank/cluster/verdict"
 	"netbank/frontend/risk"
+	"netbank/internal/health"
 )
 
 // openRisk creates the client of the risk engine, if there is one.
@@ -27,10 +26,10 @@ func (a *Agent) openRisk() error {
 	return err
 }
 
-// riskAdvice says that the risk engine is silent at this node, if too few customers have met that for the verdict.
-func (a *Agent) riskAdvice() []*phrase.Phrase {
-	if e := a.risk.Load(); e == nil || !e.Silent() || a.verdictNames(verdict.RiskFailing) {
+// riskConditions says that the risk engine is silent at this node. The verdict names that only once several customers have met it.
+func (a *Agent) riskConditions() []health.Condition {
+	if e := a.risk.Load(); e == nil || !e.Silent() {
 		return nil
 	}
-	return []*phrase.Phrase{phrase.New("node.risk-silent")}
+	return []health.Condition{health.New("node.risk-silent")}
 }

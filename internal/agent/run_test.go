@@ -322,7 +322,7 @@ func TestMetricsAreWellFormedBoundedAndDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	prefix := regexp.MustCompile("`(netbank_[a-z]+_|go_|process_)`")
+	prefix := regexp.MustCompile("`(netbank_[a-z]+_?|go_|process_)`")
 	var documented []string
 	for _, m := range prefix.FindAllStringSubmatch(string(guide), -1) {
 		documented = append(documented, m[1])

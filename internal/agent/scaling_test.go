@@ -54,15 +54,15 @@ func TestOperatorsAreWarnedBeforeNewPodsCannotJoin(t *testing.T) {
 	f(false, used, expired, other)
 	f(true, used, good)
 	s := config.Config{Scaling: config.Scaling{Scale: config.ScaleKubernetes}}
-	if said := joinTokenAdvice(&s, new(journal.Membership), now); len(said) != 1 {
+	if said := joinTokenConditions(&s, new(journal.Membership), now); len(said) != 1 {
 		t.Errorf("it says %q", said)
 	}
 	s.JoinByKey = true
-	if said := joinTokenAdvice(&s, new(journal.Membership), now); len(said) != 0 {
+	if said := joinTokenConditions(&s, new(journal.Membership), now); len(said) != 0 {
 		t.Errorf("with --join-by-key it says %q", said)
 	}
 	s.Scale, s.JoinByKey = config.ScaleExec, false // standby machines keep their identity
-	if said := joinTokenAdvice(&s, new(journal.Membership), now); len(said) != 0 {
+	if said := joinTokenConditions(&s, new(journal.Membership), now); len(said) != 0 {
 		t.Errorf("it says %q", said)
 	}
 }

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
-	"netbank/cluster/phrase"
 	"netbank/cluster/scaling"
 	"netbank/frontend/customer"
 	"netbank/frontend/ops"
 	"netbank/internal/agent/config"
 	"netbank/internal/exit"
+	"netbank/internal/health"
 )
 
 // WorkerTokenLifetime is how long the join token of a new local worker is valid.
@@ -78,19 +78,19 @@ func (a *Agent) localWorkers() *scaling.Local {
 	}
 }
 
-// joinTokenAdvice warns that new pods could not join. Otherwise nobody would notice before the day on which they are needed.
-func (a *Agent) joinTokenAdvice() []*phrase.Phrase {
+// joinTokenConditions warns that new pods could not join. Otherwise nobody would notice before the day on which they are needed.
+func (a *Agent) joinTokenConditions() []health.Condition {
 	if a.member == nil || a.node.Worker() {
 		return nil
 	}
-	return joinTokenAdvice(&a.config, a.node.Membership(), a.node.Now())
+	return joinTokenConditions(&a.config, a.node.Membership(), a.node.Now())
 }
 
-func joinTokenAdvice(c *config.Config, m *journal.Membership, now journal.Millis) []*phrase.Phrase {
+func joinTokenConditions(c *config.Config, m *journal.Membership, now journal.Millis) []health.Condition {
 	if c.Scale != config.ScaleKubernetes || c.JoinByKey || hasWorkerToken(m, now+journal.Millis(WorkerTokenWarnFor/time.Millisecond)) {
 		return nil
 	}
-	return []*phrase.Phrase{phrase.New("node.join-token")}
+	return []health.Condition{health.New("node.join-token")}
 }
 
 // hasWorkerToken reports whether a worker could join at that time.

@@ -4,10 +4,9 @@ import (
 	"fmt"
 
 	"netbank/cluster/journal"
-	"netbank/cluster/phrase"
-	"netbank/cluster/verdict"
 	"netbank/frontend/customer"
 	"netbank/frontend/message"
+	"netbank/internal/health"
 )
 
 // openMessages starts the senders of the message gateway; nil: there is no gateway.
@@ -48,10 +47,10 @@ func (a *Agent) notifyOfCredentials() func(phone, locale string, replaced journa
 	}
 }
 
-// gatewayAdvice says that this node's circuit breaker has opened, if too few customers have met that for the verdict.
-func (a *Agent) gatewayAdvice() []*phrase.Phrase {
-	if g := a.gateway.Load(); g == nil || !g.Failing() || a.verdictNames(verdict.CodesFailing) {
+// gatewayConditions says that this node's circuit breaker has opened. The verdict names that only once several customers have met it.
+func (a *Agent) gatewayConditions() []health.Condition {
+	if g := a.gateway.Load(); g == nil || !g.Failing() {
 		return nil
 	}
-	return []*phrase.Phrase{phrase.New("node.gateway")}
+	return []health.Condition{health.New("node.gateway")}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"netbank/cluster/phrase"
+	"netbank/internal/health"
 )
 
 // standbyCheck is the line of /readyz that fails while a standby worker is idle.
@@ -27,11 +28,11 @@ func (a *Agent) followAssignment() {
 	a.logger.Info("the leader has made this standby worker active or idle", "active", active)
 }
 
-// standbyAdvice names the standby workers that could not serve. Otherwise nobody would notice before they are needed.
-func (a *Agent) standbyAdvice() []*phrase.Phrase {
+// standbyConditions names the standby workers that could not serve. Otherwise nobody would notice before they are needed.
+func (a *Agent) standbyConditions() []health.Condition {
 	if a.standbys != nil {
 		if s, _ := a.standbys.Status(context.Background()); s.ConditionPhrase != nil {
-			return []*phrase.Phrase{phrase.Sentence(s.ConditionPhrase)}
+			return []health.Condition{health.Of(phrase.Sentence(s.ConditionPhrase))}
 		}
 	}
 	return nil

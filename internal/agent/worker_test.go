@@ -247,7 +247,7 @@ func TestTheLeaderTellsWhichNodesWereStartedWithOtherFlags(t *testing.T) {
 	c := invited(t, leader)
 	c.BankName, c.NoLine = "Another Bank", !c.NoLine
 	defer runs(t, c)()
-	advises(t, leader, "Node 2: It was started with another --bank-name, --no-line than the leader")
+	advises(t, leader, "Node 2: This node was started with another --bank-name, --no-line than the leader")
 }
 
 // advises waits until a leader gives an advice that begins like this.

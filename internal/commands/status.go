@@ -78,7 +78,7 @@ func (s *status) ask() (*ops.Status, []byte, error) {
 }
 
 func (t *terminal) printStatus(v *ops.Status, asked *operator) {
-	t.printVerdict(v)
+	t.printVerdict(v, asked)
 	t.say("")
 	if v.Health != nil {
 		t.printFigures(v.Health)
@@ -106,10 +106,10 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 		t.say("stored    %s", v.Storage.Usage())
 	}
 	if v.NoLimits {
-		t.say("limits    %s", noLimits)
+		t.say("limits    none")
 	}
 	if v.NoImportApproval {
-		t.say("imports   one operator can widen access; to require two, run `netbank approvals on --imports --reason TEXT`")
+		t.say("imports   one operator can widen access")
 	}
 	if v.ReferenceRange > 0 {
 		t.say("range     %d: references at the core begin with %s", v.ReferenceRange, strings.ToUpper(strconv.FormatInt(int64(v.ReferenceRange), 36)))
@@ -125,7 +125,7 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	} else if v.Drill {
 		t.say("archive   none: this is a drill")
 	} else if v.Role != ops.RoleWorker || v.FiguresFrom != 0 {
-		t.say("archive   none: the loss of all disks would lose everything since the last backup; give the coordinators --archive")
+		t.say("archive   none")
 	}
 	for _, e := range v.Expiring {
 		t.say("expires   %s  %s", local(e.Expires), strings.TrimSpace(fmt.Sprintf("%s %q %s", e.Kind, e.Name, e.File)))
@@ -158,8 +158,12 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 		}
 	}
 	if v.Cluster != nil {
+		members := *v.Cluster
+		if v.Conditions != nil { // they include it
+			members.Advice = nil
+		}
 		t.say("")
-		t.printMembers(v.Cluster, asked)
+		t.printMembers(&members, asked)
 	}
 }
 

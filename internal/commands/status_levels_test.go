@@ -25,6 +25,7 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
+	"netbank/internal/health"
 )
 
 // Each row has what one state is called by: the metrics, health in JSON, --check, verdictLevel, the banner, and partners.
@@ -36,6 +37,13 @@ func TestLevelsOfTwentyStates(t *testing.T) {
 		if got != want {
 			t.Errorf("%s:\n got %s\nwant %s", name, got, want)
 		}
+	}
+	corrected := func(name string, s state, released, want string) {
+		t.Helper()
+		if strings.Fields(released)[5] != strings.Fields(want)[5] {
+			t.Errorf("%s: partners must be told the same as before", name)
+		}
+		f(name, s, want)
 	}
 	drained := ops.NewFault(phrase.New("check.drained"), phrase.New("check.do.undrain"))
 	drained.Here = true
@@ -56,20 +64,42 @@ func TestLevelsOfTwentyStates(t *testing.T) {
 	f("the leader's verdict is old", state{told: good, stale: true}, "unknown:stale unknown:stale unknown unknown unknown unknown:stale")
 	f("no leader, but a quorum", state{leaderless: true, fault: leaderless}, "failing:no-leader failing:no-leader failing failing failing failing:no-leader")
 
-	f("held after a restore, idle", state{status: held}, "good degraded degraded degraded degraded good")
-	f("held, at a follower", state{status: held, told: good}, "good degraded degraded degraded degraded good")
-	f("the journal is full", state{status: full}, "failing:bank-full failing:bank-full failing degraded failing failing:bank-full")
-	f("confirm is closed", state{refused: refusals{gate.Confirm: gate.Plan}}, "failing:class-closed failing:class-closed failing degraded failing failing:class-closed")
-	f("sign-in is closed", state{refused: refusals{gate.SignIn: gate.Plan}}, "failing:class-closed failing:class-closed failing degraded failing failing:class-closed")
-	f("confirm has just been closed", state{told: good, refused: refusals{gate.Confirm: gate.Plan}}, "good degraded degraded degraded degraded good")
-	f("the queue is full for a moment", state{told: good, refused: refusals{gate.Confirm: gate.QueueFull}}, "good good good degraded degraded good")
-	f("a slow core fills the queue", state{told: slow, refused: refusals{gate.Confirm: gate.TooLate}}, "failing:core-slow failing:core-slow failing degraded failing failing:core-slow")
-	f("no quorum", state{leaderless: true, fault: leaderless, down: 2}, "failing:no-leader failing:no-quorum failing failing failing failing:no-leader")
+	// The first row of each is what version 0.4.0 answered.
+	corrected("held after a restore, idle", state{status: held},
+		"good degraded degraded degraded degraded good",
+		"degraded:held degraded:held degraded degraded degraded good")
+	corrected("held, at a follower", state{status: held, told: good},
+		"good degraded degraded degraded degraded good",
+		"degraded:held degraded:held degraded degraded degraded good")
+	corrected("the journal is full", state{status: full},
+		"failing:bank-full failing:bank-full failing degraded failing failing:bank-full",
+		"failing:bank-full failing:bank-full failing failing failing failing:bank-full")
+	corrected("confirm is closed", state{refused: refusals{gate.Confirm: gate.Plan}},
+		"failing:class-closed failing:class-closed failing degraded failing failing:class-closed",
+		"failing:class-closed failing:class-closed failing failing failing failing:class-closed")
+	corrected("sign-in is closed", state{refused: refusals{gate.SignIn: gate.Plan}},
+		"failing:class-closed failing:class-closed failing degraded failing failing:class-closed",
+		"failing:class-closed failing:class-closed failing failing failing failing:class-closed")
+	corrected("confirm has just been closed", state{told: good, refused: refusals{gate.Confirm: gate.Plan}},
+		"good degraded degraded degraded degraded good",
+		"degraded:class-closed degraded:class-closed degraded degraded degraded good")
+	corrected("the queue is full for a moment", state{told: good, refused: refusals{gate.Confirm: gate.QueueFull}},
+		"good good good degraded degraded good",
+		"good good good good good good")
+	corrected("a slow core fills the queue", state{told: slow, refused: refusals{gate.Confirm: gate.TooLate}},
+		"failing:core-slow failing:core-slow failing degraded failing failing:core-slow",
+		"failing:core-slow failing:core-slow failing failing failing failing:core-slow")
+	corrected("no quorum", state{leaderless: true, fault: leaderless, down: 2},
+		"failing:no-leader failing:no-quorum failing failing failing failing:no-leader",
+		"failing:no-quorum failing:no-quorum failing failing failing failing:no-leader")
 
+	// Node and cluster differ on purpose.
 	f("a lost node", state{down: 1}, "degraded:node-down degraded:node-down degraded good degraded degraded:node-down")
 	f("an election", state{told: good, leaderless: true, status: cluster.Status{Electing: true}}, "good good good unknown unknown good")
 	f("this node is drained", state{fault: drained}, "good good good degraded degraded good")
-	f("all nodes are drained", state{fault: drained, othersDrained: true}, "good good good failing failing good")
+	corrected("all nodes are drained", state{fault: drained, othersDrained: true},
+		"good good good failing failing good",
+		"good good failing failing failing good")
 }
 
 type refusals map[gate.Class]gate.Reason
@@ -86,9 +116,10 @@ type state struct {
 	leaderless    bool
 	down          int // of the other nodes
 	othersDrained bool
+	conditions    []health.Condition // of its parts
 }
 
-func (s *state) levels(t *testing.T) string {
+func (s *state) open(t *testing.T) (*monitor.Monitor, http.Handler) {
 	s.status.Core.Reachable = true
 	registry := prometheus.NewRegistry()
 	logger := slog.New(slog.DiscardHandler)
@@ -100,11 +131,19 @@ func (s *state) levels(t *testing.T) string {
 	}
 	port, err := ops.New(ops.Config{
 		Bank: s, Cluster: s, Peers: s, Monitor: m, Gatherer: registry, Registerer: registry, Logger: logger,
-		Tokens: func() ops.Tokens { return ops.Tokens{Operator: secret} }, Checks: []ops.Check{{Name: "serving", Ask: func() error { return s.fault }}},
+		AdvicePhrases:       func() []*phrase.Phrase { return health.Phrases(s.conditions, health.Node) },
+		LeaderAdvicePhrases: func() []*phrase.Phrase { return health.Phrases(s.conditions, health.Cluster) },
+		ArchiveStatus:       func() *ops.ArchiveStatus { return new(ops.ArchiveStatus) },
+		Tokens:              func() ops.Tokens { return ops.Tokens{Operator: secret} }, Checks: []ops.Check{{Name: "serving", Ask: func() error { return s.fault }}},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+	return m, port
+}
+
+func (s *state) levels(t *testing.T) string {
+	m, port := s.open(t)
 	go m.Run(t.Context())
 	time.Sleep(2 * verdict.StaleAfter)
 
@@ -115,7 +154,7 @@ func (s *state) levels(t *testing.T) string {
 	find := func(path, pattern string) string {
 		return regexp.MustCompile(pattern).FindStringSubmatch(pageOf(port, path))[1]
 	}
-	partners := m.Verdict()
+	partners := m.Verdict().ForPartners()
 	row := fmt.Sprintf("%s:%s %s:%s %s %s %s %s:%s",
 		find("/metrics", `netbank_verdict{level="(\w+)"} 1`), find("/metrics", `netbank_verdict_cause{cause="(.+)"} 1`),
 		status.Health.Level, status.Health.Cause, levelOf(&status), status.VerdictLevel, find("/", `data-level="(\w+)"`), partners.Level, partners.Cause)

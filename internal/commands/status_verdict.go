@@ -8,14 +8,18 @@ import (
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
 	"netbank/internal/exit"
+	"netbank/internal/health"
 )
 
 // checkCodes are the exit codes of `netbank status --check`, as monitoring plugins have them.
 var checkCodes = map[verdict.Level]int{verdict.Good: 0, verdict.Degraded: 1, verdict.Failing: 2, verdict.Unknown: 3}
 
-// levelOf returns the level of the verdict. A node of an earlier version has only its checks.
+// levelOf returns the level of the cluster, unless payments fail at the node: one that is drained or idle is no trouble.
+// A node of an earlier version has only its checks.
 func levelOf(v *ops.Status) verdict.Level {
 	switch {
+	case v.VerdictLevel == verdict.Failing:
+		return verdict.Failing
 	case v.Health != nil:
 		return v.Health.Level
 	case v.Well():
@@ -39,16 +43,16 @@ func check(v *ops.Status) error {
 	return &exit.Error{Code: code, Err: errors.New("the verdict is " + string(level))}
 }
 
-// headlineOf prefers what is wrong with the whole cluster to what is wrong with the node.
+// headlineOf returns the headline that the node puts first. For an earlier version, that is the cluster's.
 func headlineOf(v *ops.Status) string {
-	if h := v.Health; h != nil && h.Level != verdict.Good {
+	if h := v.Health; h != nil && h.Level != verdict.Good && v.VerdictScope != health.Node {
 		return h.Text.Headline
 	}
 	return v.Verdict
 }
 
-// printVerdict prints the headline, with cause and remedy of each finding, and the node's advice.
-func (t *terminal) printVerdict(v *ops.Status) {
+// printVerdict prints the headline, with cause and remedy of each finding, and the conditions.
+func (t *terminal) printVerdict(v *ops.Status, asked *operator) {
 	headline := headlineOf(v)
 	t.say("%s.", headline)
 	if h := v.Health; h != nil {
@@ -63,8 +67,20 @@ func (t *terminal) printVerdict(v *ops.Status) {
 	if !strings.HasPrefix(headline, v.Verdict) {
 		t.say("  ! %s.", v.Verdict)
 	}
-	for _, line := range v.Advice {
-		t.say("  ! %s", line)
+	if v.Conditions == nil { // version 0.4.0 or earlier
+		for _, line := range v.Advice {
+			t.say("  ! %s", line)
+		}
+	}
+	for _, c := range v.Conditions {
+		mark := "!"
+		if c.Severity == health.Note {
+			mark = "note:"
+		}
+		t.say("  %s %s [%s]", mark, c.Text, c.Code)
+		if c.Command != "" {
+			asked.command(t, c.Command)
+		}
 	}
 }
 

@@ -50,7 +50,7 @@ func (s *status) watch(ctx context.Context, t *terminal, ticks <-chan time.Time)
 			next.say("%s %s", now, oneLine(v))
 			if headline := headlineOf(v); headline != said {
 				said = headline
-				next.printVerdict(v)
+				next.printVerdict(v, &s.operator)
 			}
 		}
 		if _, err := screen.WriteTo(t.out); err != nil {

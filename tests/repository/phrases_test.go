@@ -12,11 +12,12 @@ import (
 	"testing"
 
 	"netbank/cluster/phrase"
+	"netbank/internal/health"
 )
 
 // phraseMakers are the functions that take a key and its arguments, each with the suffixes of the keys that it looks up.
 var phraseMakers = map[string][]string{
-	"phrase.New": {""}, "phrase.Error": {""},
+	"phrase.New": {""}, "phrase.Error": {""}, "health.New": {""},
 	"api.Invalid": {"", ".remedy"}, "api.NotFound": {"", ".remedy"}, "api.Refuse": {"", ".remedy"}, "api.NewProblem": {"", ".remedy"},
 	"report.withRemedy": {"", ".remedy"}, "statement.withRemedy": {"", ".remedy"},
 }
@@ -30,7 +31,7 @@ func stringOf(e ast.Node) (text string, ok bool) {
 }
 
 func TestPhrases_CodeAndCatalogAgree(t *testing.T) {
-	literals, calls := map[string]bool{}, 0
+	literals, calls := map[string]bool{health.KeyNodeWarns: true, health.KeyNodeNotReady: true}, 0
 	for _, p := range list(t, "./cluster/...", "./frontend/...", "./internal/agent/...") {
 		for _, name := range p.GoFiles {
 			set := token.NewFileSet()
@@ -46,6 +47,11 @@ func TestPhrases_CodeAndCatalogAgree(t *testing.T) {
 					calls++
 					for _, wrong := range checkPhrase(call, phraseMakers[calledName(file, call)]) {
 						t.Errorf("%s: %s", set.Position(call.Pos()), wrong)
+					}
+				}
+				for _, key := range conditionKeys(file, n) {
+					if health.New(key).Code == health.Other {
+						t.Errorf("%s: no row of internal/health/table.go has the phrase %s", set.Position(n.Pos()), key)
 					}
 				}
 				return true
@@ -65,6 +71,29 @@ func TestPhrases_CodeAndCatalogAgree(t *testing.T) {
 			t.Errorf("no code uses the phrase %s", key)
 		}
 	}
+}
+
+// conditionKeys returns the keys that are written out in a call which makes conditions.
+func conditionKeys(file *ast.File, n ast.Node) (keys []string) {
+	call, ok := n.(*ast.CallExpr)
+	if !ok {
+		return nil
+	}
+	var makers []ast.Expr
+	switch calledName(file, call) {
+	case "health.New":
+		makers = []ast.Expr{call}
+	case "s.advise", "ops.addAdvice":
+		makers = call.Args
+	}
+	for _, arg := range makers {
+		if maker, ok := arg.(*ast.CallExpr); ok && phraseMakers[calledName(file, maker)] != nil {
+			if key, ok := stringOf(maker.Args[0]); ok {
+				keys = append(keys, key)
+			}
+		}
+	}
+	return keys
 }
 
 func calledName(file *ast.File, call *ast.CallExpr) string {

@@ -61,6 +61,9 @@ const yamlReader = "core-adapter/yamlfile"
 // waitingRules is one too, because the pages and the simulator share it.
 const waitingRules = "internal/waiting"
 
+// conditions is one too, because the agent's parts and the operator port share it.
+const conditions = "internal/health"
+
 // timeText is one too, because nodes, console and commands write times alike.
 const timeText = "internal/timetext"
 
@@ -70,7 +73,7 @@ const authenticator = "session/passkeytest"
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, timeText, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, conditions, timeText, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -85,8 +88,9 @@ func TestImportsRunOneWay(t *testing.T) {
 		"cluster/gate":    {},
 		"cluster":         {"cluster/journal", "cluster/gate", timeText},
 		"session":         {"cluster/journal", "cluster/gate"},
-		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules},
+		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, conditions},
 		waitingRules:      {"cluster/gate"},
+		conditions:        {"cluster"}, // for phrases
 		timeText:          {},
 		yamlReader:        {},
 		"core-adapter":    {yamlReader},
@@ -95,7 +99,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		"docs":            {},
 		"bench":           {"core-adapter", "cluster/gate", waitingRules, authenticator}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
-			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, authenticator,
+			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, authenticator,
 		},
 	}
 	allowed["cmd"] = append([]string{"internal"}, allowed["internal"]...)
@@ -122,7 +126,7 @@ func TestImportsRunOneWay(t *testing.T) {
 func TestPurePackagesHoldNoGoroutineClockSocketFileOrRandomNumber(t *testing.T) {
 	imports := []string{"os", "net", "sync", "math/rand", "math/rand/v2", "crypto/rand", "runtime", "context", "log", "log/slog", "syscall", "unsafe"}
 	clock := []string{"Now", "Since", "Until", "After", "AfterFunc", "Sleep", "Tick", "NewTimer", "NewTicker"}
-	for _, p := range list(t, "./cluster/journal", "./cluster/gate", "./cluster/scaling/expansion", "./cluster/verdict", "./cluster/capacity", "./"+waitingRules) {
+	for _, p := range list(t, "./cluster/journal", "./cluster/gate", "./cluster/scaling/expansion", "./cluster/verdict", "./cluster/capacity", "./"+waitingRules, "./"+conditions) {
 		for _, name := range p.GoFiles {
 			set := token.NewFileSet()
 			file, err := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, 0)

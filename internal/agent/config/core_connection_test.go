@@ -15,6 +15,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"netbank/cluster/phrase"
+	"netbank/internal/health"
 )
 
 func TestCoreLimitIsAnAliasOfCoreTimeout(t *testing.T) {
@@ -28,7 +29,7 @@ func TestCoreLimitIsAnAliasOfCoreTimeout(t *testing.T) {
 
 // Version 0.1.0 sends its checksum under the name --core-limit.
 func TestCoreTimeoutIsComparedWithAnOlderLeader(t *testing.T) {
-	got := phrase.Texts(Drift(new(Config).SettingChecksums(), map[string]uint32{"--core-limit": 1}))
+	got := phrase.Texts(health.Phrases(Drift(new(Config).SettingChecksums(), map[string]uint32{"--core-limit": 1}), health.Node))
 	if len(got) != 1 || !strings.Contains(got[0], "another --core-timeout than the leader") {
 		t.Errorf("%q", got)
 	}

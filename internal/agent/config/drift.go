@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"netbank/cluster/peer"
-	"netbank/cluster/phrase"
+	"netbank/internal/health"
 )
 
 // coreTimeoutKey is the key of --core-timeout in the checksums. It is the flag's alias, which every version sends.
@@ -51,7 +51,7 @@ func (c *Config) SettingChecksums() map[string]uint32 {
 
 // Drift says which of its settings a node must have in common with the leader and has not. During an upgrade, one of them
 // may have flags that the other does not know.
-func Drift(own, leaders map[string]uint32) []*phrase.Phrase {
+func Drift(own, leaders map[string]uint32) []health.Condition {
 	var flags []string
 	for flag, sum := range own {
 		if other, ok := leaders[flag]; ok && other != sum {
@@ -65,5 +65,5 @@ func Drift(own, leaders map[string]uint32) []*phrase.Phrase {
 		return nil
 	}
 	slices.Sort(flags)
-	return []*phrase.Phrase{phrase.New("node.config-drift", "flags", strings.Join(flags, ", "))}
+	return []health.Condition{health.New("node.config-drift", "flags", strings.Join(flags, ", "))}
 }

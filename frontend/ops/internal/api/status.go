@@ -9,6 +9,7 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/cluster/verdict"
 	"netbank/frontend/money"
+	"netbank/internal/health"
 )
 
 // Status is the answer of GET /api/v1/status, and what `netbank status` prints.
@@ -69,6 +70,11 @@ type Status struct {
 	// LeaderAdvice is the part of Advice that the leader gives for the whole cluster.
 	LeaderAdvice []string `json:"leaderAdvice,omitempty"`
 
+	// Conditions is all that needs attention, warnings first. It includes Advice and that of Cluster. It is missing in the answer
+	// of version 0.4.0 or earlier, like VerdictScope.
+	Conditions []health.Condition `json:"conditions,omitzero"`
+	// VerdictScope says which matters more now: Verdict, on this node, or Health, on the cluster.
+	VerdictScope health.Scope `json:"verdictScope,omitempty"`
 	// VerdictLevel is that of Verdict, which is about this node too. It is missing in the answer of version 0.2.0 or earlier.
 	VerdictLevel        verdict.Level    `json:"verdictLevel,omitempty"`
 	VerdictPhrase       *phrase.Phrase   `json:"verdictPhrase,omitempty"`

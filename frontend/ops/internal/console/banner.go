@@ -11,6 +11,7 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops/internal/api"
+	"netbank/internal/health"
 )
 
 // banner is the answer to "are payments getting through?" at the top of every page.
@@ -40,27 +41,17 @@ func (p *Console) verdictOf(s *ownStatus) verdict.Verdict {
 	return verdict.Verdict{Finding: verdict.Finding{Level: verdict.Good, Cause: verdict.None}}
 }
 
-// bannerOf joins the verdict on the cluster with what this node knows of itself. It is green only if both are well.
+// bannerOf shows the verdict that the status puts first: that on this node, or that on the cluster.
 func (p *Console) bannerOf(l locale, s *ownStatus) *banner {
 	v := p.verdictOf(s)
 	own := func(level verdict.Level, headline, cause *phrase.Phrase) *banner {
 		return &banner{Level: level, Title: l.plain(headline), Headline: l.phrase(headline), Cause: l.phrase(withoutNames(cause)), Advises: s.answered}
 	}
-	const electing = "verdict.electing"
-	switch leaderless := s.Cluster != nil && !s.Cluster.Alone && s.Cluster.Leader == 0; {
-	case v.Level == verdict.Failing:
-	case !s.answered:
+	switch {
+	case !s.answered && v.Level != verdict.Failing:
 		return own(verdict.Unknown, phrase.New("verdict.silent"), phrase.New("advice.silent"))
-	case s.VerdictLevel == verdict.Failing:
-		return own(verdict.Failing, s.VerdictPhrase, s.fault())
-	case leaderless, s.VerdictPhrase.Is(electing): // the verdict is the last leader's
-		return own(verdict.Unknown, phrase.New(electing), phrase.New("advice.leader-lost"))
-	case (v.Level == verdict.Good || v.Cause == verdict.None && v.Level == verdict.Degraded) && !s.Well():
-		b := own(verdict.Degraded, s.VerdictPhrase, s.fault())
-		if s.VerdictPhrase.Is("verdict.held") {
-			b.Button = p.buttonFor(l, s, verdict.Finding{Cause: verdict.Held})
-		}
-		return b
+	case s.answered && s.VerdictScope == health.Node && !s.Well():
+		return own(s.VerdictLevel, s.VerdictPhrase, s.fault())
 	}
 	text := v.Finding.Text(verdict.Language(l.language))
 	b := &banner{
@@ -73,8 +64,11 @@ func (p *Console) bannerOf(l locale, s *ownStatus) *banner {
 	return b
 }
 
-// fault returns what the first failed check has found, without its remedy; nil: none has failed.
+// fault returns the cause of the verdict on this node, without its remedy; nil: the headline says all.
 func (s *ownStatus) fault() *phrase.Phrase {
+	if s.VerdictLevel == verdict.Unknown {
+		return phrase.New("advice.leader-lost")
+	}
 	for _, c := range s.Checks {
 		if c.Phrase.Is("join.clauses") && len(c.Phrase.Parts) > 0 {
 			return c.Phrase.Parts[0]
@@ -95,7 +89,10 @@ func (p *Console) buttonFor(l locale, s *ownStatus, f verdict.Finding) *link {
 			return &link{Href: "/actions/close-class?class=inquiry", Text: l.text("banner.close-inquiry")}
 		}
 	case verdict.ClassClosed, verdict.Maintenance:
-		if slices.ContainsFunc(s.AdvicePhrases, func(a *phrase.Phrase) bool { return a.Is("advice.closed") && a.Args["name"].String() == f.Name }) {
+		byOperator := func(c health.Condition) bool {
+			return c.Code == health.ClassClosed && c.Phrase.Args["name"].String() == f.Name
+		}
+		if slices.ContainsFunc(s.Conditions, byOperator) {
 			return &link{Href: "/actions/open-class?class=" + f.Name, Text: l.text("banner.open-class")}
 		}
 		return &link{Href: "/plans", Text: l.text("action.end-plan")}

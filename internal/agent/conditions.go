@@ -1,0 +1,57 @@
+package agent
+
+import (
+	"slices"
+
+	"netbank/cluster"
+	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops"
+	"netbank/internal/agent/config"
+	"netbank/internal/health"
+)
+
+// conditions asks each part what needs an operator's attention. Status, console, metrics and the leader all get this list.
+func (a *Agent) conditions() []health.Condition {
+	return slices.Concat(
+		a.coreConditions(), a.gatewayConditions(), a.noticesConditions(), a.riskConditions(), a.certificateConditions(), a.rekeyConditions(), a.archiveConditions(),
+		a.sheddingConditions(), a.contentionConditions(), a.proxyConditions(), a.standbyConditions(), a.joinTokenConditions(),
+		a.approvalConditions(), a.referenceRangeConditions(), a.driftConditions(),
+	)
+}
+
+// reportedWarnings returns what a node tells the others: the warnings about itself, of its parts and of its journal.
+func reportedWarnings(parts []health.Condition, s *cluster.Status) []*phrase.Phrase {
+	all := slices.Concat(parts, health.All(ops.DiskStatusOf(&s.Replica).Phrases()))
+	if s.Clock.Remedy != "" && !s.Clock.Stopped { // or it is among the reasons why the node is not ready
+		all = append(all, health.Of(s.Clock.Phrase.Or(s.Clock.Remedy)))
+	}
+	warnings := health.Phrases(health.With(all, health.Warning), health.Node)
+	if s.Role == "leader" { // so that every node shows it, also an old one
+		warnings = append(warnings, ops.UpgradeOf(s.Upgrade).Phrases()...)
+	}
+	return warnings
+}
+
+// driftConditions names the settings in which this node differs from its leader.
+func (a *Agent) driftConditions() []health.Condition {
+	if a.member == nil || a.node.Leading() {
+		return nil
+	}
+	return config.Drift(a.config.SettingChecksums(), a.member.LeaderReport().Checksums)
+}
+
+// referenceRangeConditions says that --reference-range is not in force, which its operator would not expect.
+func (a *Agent) referenceRangeConditions() []health.Condition {
+	want := a.config.ReferenceRange
+	if want == 0 || a.node.Worker() {
+		return nil
+	}
+	switch now := int(a.node.Epoch()) / journal.EpochsPerRange; {
+	case now < want:
+		return []health.Condition{health.New("node.reference-range-waits", "want", want, "now", now)}
+	case now > want:
+		return []health.Condition{health.New("node.reference-range-lower", "want", want, "now", now)}
+	}
+	return nil
+}
