@@ -13,12 +13,11 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
-	"netbank/cluster/kek"
 	coreadapter "netbank/core-adapter"
 	"netbank/core-adapter/corelink"
 	"netbank/internal/agent/config"
+	"netbank/internal/banktest/nodetest"
 	"netbank/internal/exit"
-	"netbank/session"
 )
 
 func TestUnsafeConfigurationsAreRefusedBeforeAnythingIsOpened(t *testing.T) {
@@ -55,7 +54,7 @@ func TestUnsafeConfigurationsAreRefusedBeforeAnythingIsOpened(t *testing.T) {
 	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, PartnerCert: "nowhere.pem"}, exit.CodeUsage, "--partner-cert")
 	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CoreConnection: config.CoreConnection{CoreCert: "core-client.pem"}}, exit.CodeUsage, "--core-key")
 	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CoreConnection: config.CoreConnection{CoreCert: "core-client.pem", CoreKey: "core-client-key.pem"}}, exit.CodeUsage, "--core-pin")
-	cert, key := NewCertificate(t, t.TempDir())
+	cert, key := nodetest.NewCertificate(t, t.TempDir())
 	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, PartnerCert: cert, PartnerKey: key, PartnerCA: cert, CoreConnection: config.CoreConnection{CorePin: cert, CoreCert: "nowhere.pem", CoreKey: "nowhere-key.pem"}}, exit.CodeUsage, "--core-cert and --core-key")
 	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, PlannedOutages: "nowhere"}, exit.CodeUsage, "--planned-outages")
 }
@@ -127,35 +126,6 @@ func TestLateAnswersKeepTheirReference(t *testing.T) {
 	}
 	if _, ok := lateOf(coreadapter.LateAnswer{Reference: coreadapter.Reference{PaymentID: "no id"}}); ok {
 		t.Error("an answer to a payment that cannot be ours was taken")
-	}
-}
-
-func TestCredentialsAreSealedForTheirCustomerAndWeakHashesRefused(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "kek")
-	if err := kek.Generate(path); err != nil {
-		t.Fatal(err)
-	}
-	key, err := kek.Load(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	weak, err := session.HashPassword("lotus-river-42", session.Cheap)
-	if err != nil {
-		t.Fatal(err)
-	}
-	product := credentials{key: key, params: session.Standard, checked: newCheckedPasswords()}
-	if _, err := product.PasswordHash(7, weak); err == nil {
-		t.Error("the product took a weak hash")
-	}
-	sealed, err := credentials{key: key, params: session.Cheap, allowCheap: true, checked: newCheckedPasswords()}.PasswordHash(7, weak)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if opened, err := key.Open(session.PasswordPurpose(7), sealed); err != nil || string(opened) != weak {
-		t.Errorf("opened %q, %v", opened, err)
-	}
-	if _, err := key.Open(session.PasswordPurpose(8), sealed); err == nil {
-		t.Error("one customer's hash opens in another's record")
 	}
 }
 

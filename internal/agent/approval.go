@@ -6,6 +6,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/internal/agent/ticks"
 	"netbank/internal/health"
 )
 
@@ -15,7 +16,7 @@ const approvalEvery = 200 * time.Millisecond
 // commitApprovalFlag puts the rule of --scale-approval into the journal, unless that has one. It waits for a leader, and for
 // the end of an upgrade.
 func (a *Agent) commitApprovalFlag(ctx context.Context) {
-	for range ticks(ctx, approvalEvery) {
+	for range ticks.Every(ctx, approvalEvery) {
 		if a.node.Operators().Rule != journal.ApprovalUnset {
 			return
 		}

@@ -20,7 +20,9 @@ import (
 	"netbank/cluster/replica"
 	"netbank/cluster/scaling"
 	"netbank/frontend/partner"
+	"netbank/internal/agent/archiving"
 	"netbank/internal/agent/config"
+	"netbank/internal/agent/host"
 )
 
 // Severity says what a finding means for the node.
@@ -48,7 +50,7 @@ type checker struct {
 
 // Check tests a configuration and the files and addresses that it names. It changes nothing and connects to nothing.
 func Check(ctx context.Context, c config.Config) []Finding {
-	wrong := errors.Join(c.IsolateDrill(), checkSuperseded(&c), errors.Join(c.Mistakes()...)) // before c is copied: it completes the flags
+	wrong := errors.Join(c.IsolateDrill(), archiving.CheckSuperseded(&c), errors.Join(c.Mistakes()...)) // before c is copied: it completes the flags
 	k := &checker{Agent: &Agent{config: c, logger: slog.New(slog.DiscardHandler)}}
 	k.failed(wrong)
 	k.checkBrand()
@@ -64,7 +66,7 @@ func Check(ctx context.Context, c config.Config) []Finding {
 	if c.HidesCustomers() {
 		k.add(SeverityWarning, "%s", config.HiddenCustomers)
 	}
-	if _, _, note := connectionLimits(); note != "" {
+	if _, _, note := host.ConnectionLimits(); note != "" {
 		k.add(SeverityWarning, "in this shell, %s", note)
 	}
 	return k.findings
@@ -239,5 +241,14 @@ func (k *checker) checkKeyFile(flag, path string) {
 		if err := kek.CheckSecret(path, info); err != nil {
 			k.add(SeverityWarning, "%s: %v", flag, err)
 		}
+	}
+}
+
+// checkArchive looks at a directory. The node itself finds out whether it is shared.
+func (k *checker) checkArchive() {
+	if location := k.config.Archive; location == "" || strings.Contains(location, "://") || k.config.Role == peer.Worker.String() {
+		return
+	} else if _, err := os.Stat(location); err != nil {
+		k.add(SeverityWarning, "--archive: %v; the node starts, and creates it if it can, but it must be storage that all coordinators share", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/internal/agent/certs"
 	"netbank/internal/agent/config"
 )
 
@@ -125,7 +126,7 @@ func (k *checker) checkDates(invalid Severity, flag string, c *x509.Certificate)
 	case now.After(c.NotAfter):
 		k.add(invalid, "%s: %q expired on %s; replace it", flag, c.Subject, day(c.NotAfter))
 		return false
-	case c.NotAfter.Sub(now) < CertificateWarnFor:
+	case c.NotAfter.Sub(now) < certs.CertificateWarnFor:
 		k.add(SeverityWarning, "%s: %q expires on %s; replace it before then", flag, c.Subject, day(c.NotAfter))
 	}
 	return true

@@ -8,15 +8,16 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
 	"netbank/internal/agent/config"
+	"netbank/internal/agent/keys"
 	"netbank/internal/health"
 )
 
 // conditions asks each part what needs an operator's attention. Status, console, metrics and the leader all get this list.
 func (a *Agent) conditions() []health.Condition {
 	return slices.Concat(
-		a.coreConditions(), a.gatewayConditions(), a.noticesConditions(), a.riskConditions(), a.certificateConditions(), a.rekeyConditions(), a.archiveConditions(),
-		a.sheddingConditions(), a.contentionConditions(), a.proxyConditions(), a.standbyConditions(), a.joinTokenConditions(),
-		a.approvalConditions(), a.referenceRangeConditions(), a.driftConditions(),
+		a.files.Conditions(), a.messages.Conditions(), a.rotation.Conditions(a.oldKeysNeeded), a.archive.Conditions(),
+		a.coreConditions(), a.riskConditions(), a.sheddingConditions(), a.contentionConditions(), a.proxyConditions(),
+		a.standbyConditions(), a.joinTokenConditions(), a.approvalConditions(), a.referenceRangeConditions(), a.driftConditions(),
 	)
 }
 
@@ -54,4 +55,13 @@ func (a *Agent) referenceRangeConditions() []health.Condition {
 		return []health.Condition{health.New("node.reference-range-lower", "want", want, "now", now)}
 	}
 	return nil
+}
+
+// oldKeysNeeded returns why old key-encryption keys must stay although no secret needs them; nil: they need not.
+func (a *Agent) oldKeysNeeded() *phrase.Phrase {
+	// A notice from before the last two passes may have its phone under the old key.
+	if a.messages.NoticesLag() >= keys.RekeyEvery {
+		return phrase.New("node.rekey.notices")
+	}
+	return a.archive.KeepsKeys()
 }

@@ -1,11 +1,13 @@
-// Package agent wires the parts of netbank into one running node. It has the flags, the order of starting and stopping,
-// and the adapters between packages that do not know each other. cmd/netbank and cmd/netbank-lab run the same agent;
-// Config.Lab has the options that only the lab may use.
+// Package agent wires the parts of netbank into one running node. It has the order of starting and stopping, and the adapters
+// between packages that do not know each other. cmd/netbank and cmd/netbank-lab run the same agent.
 //
-//	config*.go, core_connection.go, second_factors.go   flags and their checks
-//	agent.go, startup.go, listeners.go, serve.go        start and stop, in this order; begin with Run
-//	core_adapter.go                                     core-adapter to package cluster
-//	membership.go, scaling*.go                          cluster/membership and cluster/scaling to this node
-//	ops*.go, readiness.go, credentials.go               this node to the operator port
-//	drain.go, load_shedding.go, cert_reload.go, rekey.go, memory.go, gomaxprocs.go   loops of a running node
+//	agent.go, startup.go, listeners.go, serve.go   start and stop, in this order; begin with Run
+//	core_adapter.go                                core-adapter to package cluster
+//	membership.go, scaling*.go, standby*.go        cluster/membership and cluster/scaling to this node
+//	ops*.go, readiness.go, conditions.go           this node to the operator port
+//	drain.go, load_shedding.go, pressure.go        loops of a running node
+//	check*.go                                      netbank config check
+//
+// The settings are in package config. A part with state of its own is a package too: certs, keys, archiving, messages and host.
+// Its constructor takes what it needs, and it has Run and Conditions where they apply. No part imports this package.
 package agent

@@ -9,6 +9,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
+	"netbank/internal/agent/ticks"
 )
 
 // Intervals with which a node follows orders to drain it.
@@ -126,7 +127,7 @@ func (v *drainState) connectionsText() *phrase.Phrase {
 // transfer the leadership to a coordinator that is not drained.
 func (a *Agent) watchDrain(ctx context.Context) {
 	var steppedDown time.Time
-	for range nowAndTicks(ctx, DrainPollEvery) {
+	for range ticks.NowAndEvery(ctx, DrainPollEvery) {
 		if a.config.Standby {
 			a.followAssignment()
 		}

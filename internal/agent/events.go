@@ -10,6 +10,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/ops"
+	"netbank/internal/agent/ticks"
 	"netbank/internal/feed"
 )
 
@@ -92,7 +93,7 @@ func beyondJournal(n coordinator, cursor journal.Cursor) bool {
 func (a *Agent) reportFailures() func(*command.Attempt) {
 	waiting := make(chan *command.Attempt, FailuresWaitingMax)
 	a.background.Go(func() {
-		for range ticks(a.backgroundCtx, FailuresEvery) {
+		for range ticks.Every(a.backgroundCtx, FailuresEvery) {
 			failures := make([]*command.Attempt, min(len(waiting), journal.FailuresMax))
 			for i := range failures {
 				failures[i] = <-waiting
@@ -113,4 +114,14 @@ func (a *Agent) reportFailures() func(*command.Attempt) {
 		default:
 		}
 	}
+}
+
+// feedNotifies reports whether the journal's events carry the security notices. Until the upgrade from 0.3.0 is complete they
+// do not, and the node that has made a change tells the customer. In doubt it does so too: two messages are better than none.
+func (a *Agent) feedNotifies() bool {
+	var version uint32
+	if a.node.View(func(m *journal.Machine) { version = m.Needs() }) != nil {
+		version = a.member.LeaderReport().Journal
+	}
+	return version >= journal.VersionDecisions
 }

@@ -10,6 +10,7 @@ import (
 	"netbank/frontend/edge"
 	"netbank/frontend/ops"
 	"netbank/frontend/partner"
+	"netbank/internal/agent/host"
 	"netbank/internal/exit"
 	"netbank/internal/health"
 )
@@ -19,6 +20,9 @@ type listeners struct {
 	customer *edge.Listener
 	partner  *partner.Listener
 	operator net.Listener
+
+	customerLimits, partnerLimits edge.Limits
+	filesNote                     string // see host.ConnectionLimits
 }
 
 func (d *listeners) close() {
@@ -42,25 +46,25 @@ func (a *Agent) listen() (*listeners, error) {
 	if err != nil {
 		return nil, exit.Usage("--proxy-from: %w", err)
 	}
-	a.customerLimits, a.partnerLimits, a.filesNote = connectionLimits()
-	a.customerLimits = customer.Limits(a.customerLimits)
 	var d listeners
-	if d.customer, err = a.listenEdge(c.CustomerAddr, a.customerLimits); err != nil {
+	d.customerLimits, d.partnerLimits, d.filesNote = host.ConnectionLimits()
+	d.customerLimits = customer.Limits(d.customerLimits)
+	if d.customer, err = a.listenEdge(c.CustomerAddr, d.customerLimits); err != nil {
 		return nil, listenError("--customer-addr", err)
 	}
-	partners, err := a.listenEdge(c.PartnerAddr, a.partnerLimits)
+	partners, err := a.listenEdge(c.PartnerAddr, d.partnerLimits)
 	if err != nil {
 		d.customer.Close()
 		return nil, listenError("--partner-addr", fmt.Errorf("partner: %w", err))
 	}
-	d.partner = partner.NewListener(partners, reloadingTLS(&a.partnerTLS))
+	d.partner = partner.NewListener(partners, a.files.PartnerTLS())
 	if d.operator, err = a.listenOn(c.OperatorAddr); err != nil {
 		d.customer.Close()
 		d.partner.Close()
 		return nil, listenError("--operator-addr", fmt.Errorf("bank: cannot listen on %s: %w", c.OperatorAddr, err))
 	}
 	if c.CustomerCert != "" {
-		d.customer.Encrypt(reloadingTLS(&a.customerTLS))
+		d.customer.Encrypt(a.files.CustomerTLS())
 	}
 	d.customer.Trust(proxies)
 	d.partner.Trust(proxies)

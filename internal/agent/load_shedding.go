@@ -3,15 +3,13 @@ package agent
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/frontend/edge"
+	"netbank/internal/agent/host"
+	"netbank/internal/agent/ticks"
 	"netbank/internal/health"
 	"netbank/session/derive"
 )
@@ -56,54 +54,21 @@ func (a *Agent) runLoadShedding(ctx context.Context) {
 	if a.hashing == nil || a.config.Lab.AllowCheapHash {
 		return // it is not known how long sign-ins wait for a processor, or they need next to none
 	}
-	own, _ := ownCPUTime()
+	own, _ := host.OwnCPUTime()
 	pid := a.hashing.PID()
-	signIns := schedStatOf(pid)
-	for range ticks(ctx, edge.ShedEvery) {
+	signIns := host.SchedStatOf(pid)
+	for range ticks.Every(ctx, edge.ShedEvery) {
 		lastOwn, last, lastPID := own, signIns, pid
-		own, _ = ownCPUTime()
+		own, _ = host.OwnCPUTime()
 		pid = a.hashing.PID()
-		if signIns = schedStatOf(pid); pid != lastPID {
+		if signIns = host.SchedStatOf(pid); pid != lastPID {
 			continue
 		}
 		// Threads that have ended take their times with them.
-		u := edge.Used{All: time.Duration(processors.Load()) * edge.ShedEvery, Own: own - lastOwn, SignIns: max(signIns.ran-last.ran, 0), Waits: max(signIns.waited-last.waited, 0)}
+		u := edge.Used{All: time.Duration(host.Processors()) * edge.ShedEvery, Own: own - lastOwn, SignIns: max(signIns.Ran-last.Ran, 0), Waits: max(signIns.Waited-last.Waited, 0)}
 		if !a.signingIn() { // only an import has passwords hashed
 			u.Waits = 0
 		}
 		a.shedder.Observe(u)
 	}
-}
-
-// schedStat says how the kernel has treated the threads of a process since they were started.
-type schedStat struct {
-	ran    time.Duration
-	waited time.Duration // for a processor
-}
-
-// schedStatOf returns the schedule of a process, or the zero value if the kernel does not tell it.
-func schedStatOf(process int) (s schedStat) {
-	threads, _ := filepath.Glob("/proc/" + strconv.Itoa(process) + "/task/*/schedstat")
-	for _, thread := range threads {
-		if text, err := os.ReadFile(thread); err == nil {
-			t := parseSchedStat(string(text))
-			s.ran, s.waited = s.ran+t.ran, s.waited+t.waited
-		}
-	}
-	return s
-}
-
-// parseSchedStat parses a thread's schedstat, whose first two numbers are nanoseconds (Documentation/scheduler/sched-stats.rst
-// in the kernel's source).
-func parseSchedStat(text string) schedStat {
-	fields := strings.Fields(text)
-	if len(fields) < 2 {
-		return schedStat{}
-	}
-	ran, errRan := strconv.ParseInt(fields[0], 10, 64)
-	waited, errWaited := strconv.ParseInt(fields[1], 10, 64)
-	if errRan != nil || errWaited != nil {
-		return schedStat{}
-	}
-	return schedStat{time.Duration(ran), time.Duration(waited)}
 }

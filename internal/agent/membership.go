@@ -12,6 +12,7 @@ import (
 	"netbank/cluster/membership"
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
+	"netbank/internal/agent/keys"
 	"netbank/internal/exit"
 )
 
@@ -31,7 +32,7 @@ func (a *Agent) openMembership(ctx context.Context) (err error) {
 
 func (a *Agent) membershipConfig() membership.Config {
 	m := a.config.Membership(a.key)
-	m.CheckKey = func(n *cluster.Node) error { return checkKey(n, a.key) }
+	m.CheckKey = func(n *cluster.Node) error { return keys.CheckRoot(n, a.key) }
 	m.Registerer = a.registry
 	m.Logger = a.logger
 	return m
@@ -84,7 +85,7 @@ func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 		WarningPhrases: reportedWarnings(a.conditions(), s), Serving: a.activity.served.Load(), Left: a.left(), Pressure: a.pressure.Load(),
 		CoreSilent: a.judgedSilent(), Checksums: c.SettingChecksums(), Activity: a.ownActivity(), Verdict: a.monitor.Report(), Capacity: a.capacity.Report(),
 	}
-	local.Expiring = a.expiring().report
+	local.Expiring = a.expiries.Report()
 	local.Standby, local.Idle = c.Standby, a.drainState.idle.Load()
 	if a.standbys != nil {
 		local.Standbys = a.standbys.assign()

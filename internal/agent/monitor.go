@@ -98,8 +98,9 @@ func (a *Agent) ownActivity() *verdict.NodeReport {
 		Counters:       verdict.Counters{Visits: int(a.arrivals.visits.Load()), Checks: int(a.arrivals.checks.Load())},
 		Shedding:       a.shedder.Part() > 0,
 		SignInsStarved: a.contention().Starved,
-		Codes:          a.codeCalls.sum(), Notices: a.noticeCalls.sum(), Risk: a.riskCalls.sum(),
+		Risk:           a.riskCalls.Sum(),
 	}
+	r.Codes, r.Notices = a.messages.Calls()
 	if pages := a.pages.Load(); pages != nil {
 		r.SignInsRefused = int(pages.SignInsRefused())
 	}

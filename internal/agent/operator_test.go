@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -20,7 +19,11 @@ import (
 	"netbank/cluster/replica"
 	"netbank/core-adapter/guard"
 	"netbank/frontend/ops"
+	"netbank/internal/agent/certs"
 	"netbank/internal/agent/config"
+	"netbank/internal/agent/keys"
+	"netbank/internal/agent/messages"
+	"netbank/internal/banktest/nodetest"
 	"netbank/session"
 )
 
@@ -64,7 +67,15 @@ func TestOperatorPortAnswersWithoutALeader(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	a.backgroundCtx = ctx
-	if err := errors.Join(config.EnsureToken(a.config.OperatorTokenFile), loadFiles(a, &a.tokens, a.config.Tokens), a.openOperator(ctx)); err != nil {
+	a.config.PartnerCert, a.config.PartnerKey = nodetest.NewCertificate(t, dir)
+	a.config.PartnerCA = a.config.PartnerCert
+	if a.files, err = certs.Open(&a.config, logger); err != nil {
+		t.Fatal(err)
+	}
+	a.messages = messages.New(&a.config, a.registry, logger)
+	a.rotation = keys.NewRotation(key, "", node, nil, logger)
+	a.expiries = certs.NewExpiries(a.files, node, nil, a.registry)
+	if err := a.openOperator(ctx); err != nil {
 		t.Fatal(err)
 	}
 	token, err := config.ReadToken(a.config.OperatorTokenFile)

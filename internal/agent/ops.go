@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"netbank/cluster"
-	"netbank/cluster/expiry"
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
 	"netbank/frontend/ops"
 	"netbank/frontend/report"
+	"netbank/internal/agent/host"
+	"netbank/internal/agent/keys"
 	"netbank/internal/health"
 	"netbank/session"
 	"netbank/session/derive"
@@ -47,12 +48,12 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	}
 	handler, err := ops.New(ops.Config{
 		Node: a.node, Cluster: members, Peers: peers, JoinByKey: c.JoinByKey, Levers: scaleSettings, Monitor: a.monitor, Reports: a.reports(), Webhooks: &a.hookHistory,
-		ArchiveKeep: archiveKeep, EventsKeep: eventsKeep, ArchiveStatus: a.archiveStatus, Events: a.eventPages(), OutboxLag: a.outboxLag,
-		Expiring: func() []expiry.Item { return a.expiring().listed }, FullDisks: a.fullDisks, HoldNeedsCount: c.HoldPayments,
-		Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
-		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Why: a.why, Waits: a.waits,
+		ArchiveKeep: archiveKeep, EventsKeep: eventsKeep, ArchiveStatus: a.archive.Status, Events: a.eventPages(), OutboxLag: a.outboxLag,
+		Expiring: a.expiries.Listed, FullDisks: a.fullDisks, HoldNeedsCount: c.HoldPayments,
+		Credentials: keys.NewCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, host.Processors(), a.signingIn), Gatherer: a.registry, Registerer: a.registry,
+		Tokens: a.files.Tokens, ClientCertificates: c.OperatorCert != "", Why: a.why, Waits: a.waits,
 		Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Location: time.Local, Logger: a.logger, Drill: c.Drill,
-		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.notifyOfCredentials(),
+		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.messages.NotifyOfCredentials(a.feedNotifies),
 		Checks: a.checks(), Checked: func() { a.arrivals.checks.Add(1) }, Started: func() bool { return a.pages.Load() != nil },
 		Extra: c.Lab.Operator, Backup: a.backup,
 		AdvicePhrases:       func() []*phrase.Phrase { return health.Phrases(a.conditions(), health.Node) },

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"netbank/cluster/scaling/expansion"
+	"netbank/internal/agent/host"
+	"netbank/internal/agent/ticks"
 )
 
 // PressureEvery is the time between two measurements of how busy a node is.
@@ -13,15 +15,15 @@ const PressureEvery = time.Second
 // measurePressure keeps this node's measurement of how busy it is up to date, until ctx is done.
 func (a *Agent) measurePressure(ctx context.Context, d *listeners) {
 	var meter expansion.Meter
-	group, began := ownCgroup(), time.Now()
-	for range nowAndTicks(ctx, PressureEvery) {
+	group, began := host.OwnCgroup(), time.Now()
+	for range ticks.NowAndEvery(ctx, PressureEvery) {
 		pool := a.sessions.Pool()
 		r := expansion.Reading{
 			At: time.Since(began), Hashing: pool.Worked, Workers: pool.Workers, Wait: pool.Wait,
 			Full: max(d.customer.Full(), d.partner.Full()), Quiet: a.member != nil && a.activity.quiet(),
 		}
 		if a.config.Lab.OwnsProcess() {
-			processor(&r, group)
+			host.ReadCPU(&r, group)
 		}
 		pressure := meter.Read(r)
 		a.pressure.Store(&pressure)

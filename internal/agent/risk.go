@@ -19,7 +19,7 @@ func (a *Agent) openRisk() error {
 		URL: c.RiskURL, Token: token, Timeout: c.RiskTimeout, SilentMax: c.RiskSilentLimits(), Registerer: a.registry, Logger: a.logger,
 		Transport: c.Lab.Transport(),
 		OnCheck: func(id journal.PaymentID, customer journal.CustomerID, failed bool) {
-			a.riskCalls.record(id, strconv.FormatUint(uint64(customer), 10), failed)
+			a.riskCalls.Record(id, strconv.FormatUint(uint64(customer), 10), failed)
 		},
 	})
 	a.risk.Store(engine)

@@ -27,6 +27,7 @@ import (
 	"netbank/core-adapter/simulated"
 	"netbank/internal/agent"
 	"netbank/internal/agent/config"
+	"netbank/internal/banktest/nodetest"
 	"netbank/internal/exit"
 )
 
@@ -55,7 +56,7 @@ func start(t *testing.T, change func(*config.Config)) *running {
 	case err := <-core:
 		t.Fatal(err)
 	}
-	cert, key := agent.NewCertificate(t, dir)
+	cert, key := nodetest.NewCertificate(t, dir)
 	if err := kek.Generate(filepath.Join(dir, "kek")); err != nil {
 		t.Fatal(err)
 	}
@@ -204,9 +205,9 @@ func strictCore(t *testing.T, cert, key string) string {
 }
 
 func TestCoreThatDemandsACertificateOfItsOwnAuthorityGetsIt(t *testing.T) {
-	cert, key := agent.NewCertificate(t, t.TempDir())
+	cert, key := nodetest.NewCertificate(t, t.TempDir())
 	core := strictCore(t, cert, key)
-	next, _ := agent.NewCertificate(t, t.TempDir()) // the core will get another one soon
+	next, _ := nodetest.NewCertificate(t, t.TempDir()) // the core will get another one soon
 	var both []byte
 	for _, path := range []string{next, cert} {
 		text, err := os.ReadFile(path)
@@ -233,7 +234,7 @@ func TestCoreThatDemandsACertificateOfItsOwnAuthorityGetsIt(t *testing.T) {
 }
 
 func TestCustomerPagesAreOnlyServedOverTLSOnceTheyHaveACertificate(t *testing.T) {
-	cert, key := agent.NewCertificate(t, t.TempDir())
+	cert, key := nodetest.NewCertificate(t, t.TempDir())
 	r := start(t, func(c *config.Config) { c.CustomerCert, c.CustomerKey = cert, key })
 	text, err := os.ReadFile(cert)
 	if err != nil {
@@ -416,7 +417,7 @@ func TestTakenAddressIsToldBeforeTheJournalIsOpened(t *testing.T) {
 	}
 	defer l.Close()
 	dir := t.TempDir()
-	cert, key := agent.NewCertificate(t, dir)
+	cert, key := nodetest.NewCertificate(t, dir)
 	c := config.Config{
 		DataDir: filepath.Join(dir, "bank"), KEKFile: filepath.Join(dir, "kek"), OperatorTokenFile: filepath.Join(dir, "token"),
 		CustomerAddr: l.Addr().String(), CustomerURL: "http://localhost", PartnerAddr: free(t), PartnerCert: cert, PartnerKey: key, PartnerCA: cert,

@@ -9,6 +9,7 @@ import (
 	"netbank/cluster/scaling/expansion"
 	"netbank/frontend/ops"
 	"netbank/internal/agent/config"
+	"netbank/internal/agent/keys"
 	"netbank/internal/exit"
 )
 
@@ -85,7 +86,7 @@ func (a *Agent) followerReports() map[journal.NodeID]scaling.Report {
 	return all
 }
 
-func (a *Agent) unusedWorkers() []string { return nodeNames(a.member.UnusedWorkers()) }
+func (a *Agent) unusedWorkers() []string { return keys.NodeNames(a.member.UnusedWorkers()) }
 
 // scalingLeader adapts this node to the reconciler of workers.
 type scalingLeader struct {

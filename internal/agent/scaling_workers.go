@@ -12,6 +12,7 @@ import (
 	"netbank/cluster/scaling"
 	"netbank/frontend/customer"
 	"netbank/frontend/ops"
+	"netbank/internal/agent/certs"
 	"netbank/internal/agent/config"
 	"netbank/internal/exit"
 	"netbank/internal/health"
@@ -19,10 +20,6 @@ import (
 
 // WorkerTokenLifetime is how long the join token of a new local worker is valid.
 const WorkerTokenLifetime = 5 * time.Minute
-
-// WorkerTokenWarnFor is how long before the last join token for workers expires there is a warning, if each start of a
-// worker needs one.
-const WorkerTokenWarnFor = 24 * time.Hour
 
 // provider returns the provider that runs workers; nil: there is none.
 func (a *Agent) provider() (scaling.Provider, error) {
@@ -87,7 +84,7 @@ func (a *Agent) joinTokenConditions() []health.Condition {
 }
 
 func joinTokenConditions(c *config.Config, m *journal.Membership, now journal.Millis) []health.Condition {
-	if c.Scale != config.ScaleKubernetes || c.JoinByKey || hasWorkerToken(m, now+journal.Millis(WorkerTokenWarnFor/time.Millisecond)) {
+	if c.Scale != config.ScaleKubernetes || c.JoinByKey || hasWorkerToken(m, now+journal.Millis(certs.WorkerTokenWarnFor/time.Millisecond)) {
 		return nil
 	}
 	return []health.Condition{health.New("node.join-token")}

@@ -14,13 +14,16 @@ import (
 	"netbank/frontend/partner"
 	"netbank/frontend/partner/webhook"
 	"netbank/internal/agent/config"
+	"netbank/internal/agent/host"
+	"netbank/internal/agent/keys"
+	"netbank/internal/agent/ticks"
 	"netbank/internal/exit"
 )
 
 // serve opens the listeners and keeps them open until ctx is done or one of them fails.
 func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	c := &a.config
-	messages, closeMessages, err := a.openMessages()
+	messages, closeMessages, err := a.messages.Open()
 	if err != nil {
 		return err
 	}
@@ -40,7 +43,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	if err != nil {
 		return &exit.Error{Code: exit.CodeUsage, Err: err}
 	}
-	stopNotifier, err := a.startNotifier()
+	stopNotifier, err := a.messages.StartNotifier(a.node, a.sessions, a.brand, a.feed, a.pressure.Load)
 	if err != nil {
 		return err
 	}
@@ -88,11 +91,11 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	}
 	a.answerReadiness(d)
 	a.drainState.open(d.customer, d.partner)
-	group.Go(serve(edge.NewServer("customer", handler, pages.Fail, a.customerLimits, a.logger), d.customer, customer.PasswordBudget))
-	group.Go(serve(a.api.Server(a.partnerLimits), d.partner, drainLimit))
+	group.Go(serve(edge.NewServer("customer", handler, pages.Fail, d.customerLimits, a.logger), d.customer, customer.PasswordBudget))
+	group.Go(serve(a.api.Server(d.partnerLimits), d.partner, drainLimit))
 	group.Go(func() error { return a.watchOperator(ctx, open.Wait) })
 	group.Go(func() error { a.rotateKeys(ctx); return nil })
-	group.Go(func() error { a.rekey(ctx); return nil })
+	group.Go(func() error { a.rotation.Run(ctx); return nil })
 	group.Go(func() error { a.watchDrain(ctx); return nil })
 	if c.Drill {
 		a.logger.Warn("bank: this is a drill; it ignores the bank's core and archive, and sends no webhooks or messages")
@@ -100,13 +103,16 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 		group.Go(func() error { a.hooks.Load().Run(ctx); return nil })
 	}
 	if c.Lab.OwnsProcess() {
-		group.Go(func() error { boundMemory(ctx); return nil })
-		group.Go(func() error { a.watchProcessors(ctx, d); return nil })
+		group.Go(func() error { host.BoundMemory(ctx); return nil })
+		group.Go(func() error {
+			host.WatchProcessors(ctx, a.logger, a.sessions.SetProcessors, d.customer.SetProcessors, d.partner.SetProcessors)
+			return nil
+		})
 	}
 	group.Go(func() error { a.measurePressure(ctx, d); return nil })
 	group.Go(func() error { a.runLoadShedding(ctx); return nil })
-	if a.filesNote != "" {
-		a.logger.Warn("bank: " + a.filesNote)
+	if d.filesNote != "" {
+		a.logger.Warn("bank: " + d.filesNote)
 	}
 	if c.HidesCustomers() {
 		a.logger.Warn("bank: " + config.HiddenCustomers)
@@ -121,8 +127,8 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 func (a *Agent) awaitQueue(pages *customer.Pages, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	for range nowAndTicks(ctx, DrainPollEvery) {
-		if g := a.gateway.Load(); a.fence.err.Load() != nil || pages.Queued() == 0 && (g == nil || g.Failing() || !g.Sending()) {
+	for range ticks.NowAndEvery(ctx, DrainPollEvery) {
+		if g := a.messages.Gateway(); a.fence.Halted() != nil || pages.Queued() == 0 && (g == nil || g.Failing() || !g.Sending()) {
 			return
 		}
 	}
@@ -130,8 +136,8 @@ func (a *Agent) awaitQueue(pages *customer.Pages, limit time.Duration) {
 
 // openPartner creates the partner API and the sender of webhooks.
 func (a *Agent) openPartner() (err error) {
-	a.signer = &signer{node: a.node}
-	if err := a.signer.refresh(a.node.Keys(), a.key); err != nil {
+	a.signer = keys.NewSigner(a.node)
+	if err := a.signer.Refresh(a.node.Keys(), a.key); err != nil {
 		return err
 	}
 	proxy, err := a.config.Proxy()
@@ -177,13 +183,13 @@ func (a *Agent) watchOperator(ctx context.Context, listenersClosed func()) error
 
 // rotateKeys commits a new session root key when one is due, and applies committed keys.
 func (a *Agent) rotateKeys(ctx context.Context) {
-	for range ticks(ctx, rotateEvery) {
+	for range ticks.Every(ctx, keys.RotateEvery) {
 		if !a.node.Leading() {
 			// Another node commits the key.
-		} else if err := ensureKey(a.node, a.key); err != nil {
+		} else if err := keys.EnsureRoot(a.node, a.key); err != nil {
 			a.logger.Error("bank: a new session key is due but cannot be committed; trying again in a minute", "error", err)
 		}
-		if err := errors.Join(a.sessions.Refresh(), a.signer.refresh(a.node.Keys(), a.key)); err != nil {
+		if err := errors.Join(a.sessions.Refresh(), a.signer.Refresh(a.node.Keys(), a.key)); err != nil {
 			a.logger.Error("bank: the session keys cannot be read; the keys in memory stay in use", "error", err)
 		}
 	}

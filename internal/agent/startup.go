@@ -7,6 +7,7 @@ import (
 
 	"netbank/cluster/kek"
 	"netbank/cluster/membership"
+	"netbank/internal/agent/keys"
 	"netbank/internal/exit"
 )
 
@@ -30,7 +31,7 @@ func (a *Agent) becomeReady(ctx context.Context) error {
 	if err := waitForLeader(ctx, a.node.Leading, func() uint64 { return a.node.Status().Replica.AppliedIndex }); err != nil {
 		return err
 	}
-	return ensureKey(a.node, a.key)
+	return keys.EnsureRoot(a.node, a.key)
 }
 
 // awaitCluster waits for the cluster, and logs what it waits for.
@@ -50,7 +51,7 @@ func (a *Agent) awaitCluster(ctx context.Context) error {
 			}
 			if a.node.Leading() {
 				// Losing the leadership meanwhile is not an error of this node.
-				if err := ensureKey(a.node, a.key); err == nil || errors.Is(err, kek.ErrSealed) {
+				if err := keys.EnsureRoot(a.node, a.key); err == nil || errors.Is(err, kek.ErrSealed) {
 					return err
 				}
 			} else if a.node.CatchUp(ReadyCatchUpWait) && len(a.node.Keys()) > 0 {
@@ -80,7 +81,7 @@ func (a *Agent) listenerContext(ctx context.Context) (listeners context.Context,
 	}
 	listeners, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
-		if a.fence.err.Load() == nil { // or webhooks must end at once
+		if a.fence.Halted() == nil { // or webhooks must end at once
 			a.localWorkerLoop.Wait()
 			a.drainState.stop()
 			a.member.PrepareStop()
@@ -126,3 +127,5 @@ func (a *Agent) awaitCore(ctx context.Context) {
 	}
 	a.link.WaitTested(ctx)
 }
+
+var errNoLeader = errors.New("bank: the node did not become the leader in time; the log lines above say what is wrong with the disk or the clock")

@@ -5,18 +5,19 @@ import (
 	"time"
 
 	"netbank/cluster"
+	"netbank/internal/agent/host"
 )
 
 // nodeLoad implements webhook.Load.
 type nodeLoad struct{ node *cluster.Node }
 
 // IdleProcessors asks Go's scheduler, which knows it for this very moment; the kernel's figures are averages over longer
-// than a confirmation takes. Go's own idle threads say nothing, because there are more than processors (inSystemCalls).
+// than a confirmation takes. Go's own idle threads say nothing, because there are more than processors (see package host).
 func (nodeLoad) IdleProcessors() int {
 	goroutines := [...]metrics.Sample{{Name: "/sched/goroutines/running:goroutines"}, {Name: "/sched/goroutines/runnable:goroutines"}}
 	metrics.Read(goroutines[:])
 	others := int64(goroutines[0].Value.Uint64()+goroutines[1].Value.Uint64()) - 1
-	return int(max(0, processors.Load()-others))
+	return max(0, host.Processors()-int(others))
 }
 
 // Undelivered implements webhook.Load.

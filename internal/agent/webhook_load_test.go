@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"netbank/internal/agent/host"
 )
 
 func TestNoProcessorIsIdleWhileAsManyGoroutinesCompute(t *testing.T) {
@@ -20,7 +22,7 @@ func TestNoProcessorIsIdleWhileAsManyGoroutinesCompute(t *testing.T) {
 	var rounds atomic.Int64
 	var computing sync.WaitGroup
 	defer done.Store(true)
-	for range processors.Load() {
+	for range host.Processors() {
 		computing.Go(func() {
 			for !done.Load() {
 				rounds.Add(1)

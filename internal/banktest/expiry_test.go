@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
-	"netbank/internal/agent"
+	"netbank/internal/agent/certs"
 	"netbank/internal/pki"
 )
 
@@ -79,7 +79,7 @@ func TestExpiry_APartnersCertificateIsListedAtAllNodesUntilAnySeesItsSuccessor(t
 			sha256.Sum256(old.Certificate[0]), sha256.Sum256(next.Certificate[0])))
 		callWith(b, nodes[1][1], old)
 		callWith(b, nodes[1][1], issue(1)) // of no partner
-		time.Sleep(4 * agent.FilesReadEvery)
+		time.Sleep(4 * certs.FilesReadEvery)
 		for _, addr := range nodes {
 			b.OperateAt(addr[2], b.Dev.OperatorTokenFile(), 0, []string{"status"}, "The certificate of partner 7 expires on 2026-04-1")
 		}
@@ -90,7 +90,7 @@ func TestExpiry_APartnersCertificateIsListedAtAllNodesUntilAnySeesItsSuccessor(t
 			}
 		}
 		callWith(b, nodes[2][1], next)
-		time.Sleep(9 * agent.FilesReadEvery)
+		time.Sleep(9 * certs.FilesReadEvery)
 		for _, addr := range nodes {
 			statusLacks(b, addr[2], "expires")
 		}
@@ -107,7 +107,7 @@ func TestExpiry_TheBalancersCertificateIsListed(t *testing.T) {
 		b.StartCore()
 		b.Await("the node", func() bool { return b.Answers("http://" + metrics + "/metrics") }, b.Launch())
 		callWith(b, b.Dev.OperatorAddr, issue(29))
-		time.Sleep(2 * agent.FilesReadEvery)
+		time.Sleep(2 * certs.FilesReadEvery)
 		if got := string(b.Send("GET", "http://"+metrics+"/metrics", "")); !strings.Contains(got, `{kind="client",name="haproxy"}`) {
 			m.Error(got)
 		}
@@ -126,10 +126,10 @@ func TestExpiry_AWaveOfMandatesIsListed(t *testing.T) {
 		b.Import("mandates", table, "imported 100")
 		b.Backup() // so that the start reads a snapshot
 		b.Restart()
-		time.Sleep(2 * agent.FilesReadEvery)
+		time.Sleep(2 * certs.FilesReadEvery)
 		b.Operate(0, []string{"status"}, "100 mandates expire at the end of 2026-05-01", "archive   none")
 		b.Operate(0, []string{"mandates", "revoke", journal.ImportedID("A1").String(), "--reason=cancelled", "--yes"})
-		time.Sleep(2 * agent.FilesReadEvery)
+		time.Sleep(2 * certs.FilesReadEvery)
 		statusLacks(b, b.Dev.OperatorAddr, "expire")
 	})
 }

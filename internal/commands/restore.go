@@ -16,8 +16,8 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/cluster/replica"
-	"netbank/internal/agent"
 	"netbank/internal/agent/config"
+	"netbank/internal/agent/keys"
 	"netbank/internal/archive"
 	"netbank/internal/cli"
 	"netbank/internal/exit"
@@ -41,7 +41,7 @@ type restore struct {
 	archive.S3
 
 	source    *archiveSource // nil: a backup is restored
-	sealing   *agent.Sealing // nil: the secrets were not looked at
+	sealing   *keys.Sealing  // nil: the secrets were not looked at
 	heldSince journal.Millis // the start of the gap of an earlier restore whose hold has not ended; 0: none
 	ofDrill   bool           // the source has the mark of a drill, which only a replay shows
 	events    string         // a temporary directory with the events of the replay

@@ -14,7 +14,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/cluster/replica"
-	"netbank/internal/agent"
+	"netbank/internal/agent/keys"
 	"netbank/internal/archive"
 	"netbank/internal/exit"
 )
@@ -146,7 +146,7 @@ func (r *restore) inspector(ctx context.Context, key *kek.Key) func(*journal.Mac
 		if r.ofDrill = m.Drill(); key == nil {
 			return
 		}
-		sealing, _ := agent.SealingOf(ctx, m, key) // fails only with ctx, and then the replay does
+		sealing, _ := keys.SealingOf(ctx, m, key) // fails only with ctx, and then the replay does
 		r.sealing, r.heldSince = &sealing, m.Counts().Restored
 	}
 }

@@ -103,7 +103,7 @@ var limitSources = map[string]string{
 	"workers that join by key":                           "cluster/membership keyJoinNodesMax keyJoinNodesMax",
 	"how long a worker may be down":                      "cluster/membership workerExpiresAfter ephemeralWorkerExpiresAfter",
 	"connections between nodes":                          "cluster/peer Limits.PerNode Limits.Exchanges",
-	"open files that a node reserves for itself":         "internal/agent ownFilesMax",
+	"open files that a node reserves for itself":         "internal/agent/host ownFilesMax",
 }
 
 func TestEverythingIsBounded_ThePageOfLimitsHasTheValuesOfTheCode(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"netbank/bench/flow"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	fencing "netbank/internal/agent/archiving"
 	"netbank/internal/banktest"
 	"netbank/internal/exit"
 )
@@ -32,7 +32,7 @@ func newTwoBanks(t banktest.Machine) *twoBanks {
 	linked := time.Now()
 	b.Await("the archive", func() bool {
 		var s ops.Status
-		return b.call(b.old[0], "GET", "/api/v1/status", nil, &s) == nil && s.Archive != nil && s.Archive.Reaches.After(linked.Add(agent.FenceEvery))
+		return b.call(b.old[0], "GET", "/api/v1/status", nil, &s) == nil && s.Archive != nil && s.Archive.Reaches.After(linked.Add(fencing.FenceEvery))
 	})
 	return b
 }
@@ -57,7 +57,7 @@ func (b *twoBanks) restoreBeside(from string) *testNode {
 		b.launch(n)
 		b.awaitReady(n)
 	}
-	time.Sleep(2 * agent.FenceEvery)
+	time.Sleep(2 * fencing.FenceEvery)
 	b.operatesAt(first, 0, []string{"hold", "release", "--reason", "nothing was lost", "--yes"})
 	return first
 }

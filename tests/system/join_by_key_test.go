@@ -15,7 +15,7 @@ import (
 	"netbank/cluster/kek"
 	"netbank/cluster/peer"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/agent/keys"
 	"netbank/internal/banktest"
 	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
@@ -146,7 +146,7 @@ func TestJoinByKey_OnlyTheNewestKeyAdmits(t *testing.T) {
 		old := c.read(path)
 		c.worker.Kill() // which holds up the replacement
 		c.Command(0, "keygen", "--kek-file", path, "--add")
-		time.Sleep(2 * agent.RekeyEvery)
+		time.Sleep(2 * keys.RekeyEvery)
 		c.start(c.newWorker("both"))
 		stale := c.newWorker("stale", "--kek-file", c.File("kek", old))
 		c.launch(stale)
@@ -156,7 +156,7 @@ func TestJoinByKey_OnlyTheNewestKeyAdmits(t *testing.T) {
 		c.wantExit(stale, 1, "1 of 2 coordinators refuse")
 
 		c.change("", "cluster", "remove", "2")
-		time.Sleep(8 * agent.RekeyEvery)
+		time.Sleep(8 * keys.RekeyEvery)
 		must(c.T, os.WriteFile(path, []byte(strings.TrimPrefix(c.read(path), old)), 0o600))
 		c.wantWorkerStartsAs(4) // although its identity is sealed under the old key
 	})

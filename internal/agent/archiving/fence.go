@@ -1,0 +1,152 @@
+package archiving
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"netbank/cluster"
+	"netbank/cluster/atomicfile"
+	"netbank/cluster/kek"
+	"netbank/internal/agent/config"
+	"netbank/internal/agent/ticks"
+	"netbank/internal/archive"
+	"netbank/internal/exit"
+)
+
+// How a coordinator asks the archive whether its journal is the bank's newest. Without an answer it goes on.
+const (
+	// FenceStartWait is how long a node that is starting waits for the answer.
+	FenceStartWait = 3 * time.Second
+	// FenceFailoverWait is the same for a new leader that has been asking as a follower.
+	FenceFailoverWait = 200 * time.Millisecond
+	// FenceEvery is the time between two questions of a running node.
+	FenceEvery = time.Second
+)
+
+// Files in the data directory.
+const (
+	// supersededName has the proof, so that the node stays stopped while the archive is away.
+	supersededName = "superseded"
+	// generationName has the node's generation, which its journal tells only once there is a quorum.
+	generationName = "generation"
+)
+
+// Fence stops a node whose journal is not the bank's newest.
+type Fence struct {
+	archive *archive.Archive // nil: there is none, or this is a worker
+	config  *config.Config
+	logger  *slog.Logger
+	stop    func()      // ends the node, and its connections to the core and the gateway
+	started atomic.Bool // FenceStartWait is not needed any more, or has been used up
+	once    sync.Once
+	err     atomic.Pointer[exit.Error] // with which the node ends; nil: the node was not stopped
+}
+
+// supersededError has an exit code after which systemd does not restart the node.
+func supersededError(c *config.Config, proof string) *exit.Error {
+	return &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("%s. The node does not start while %s exists; if this journal must be the bank, "+
+		"see docs/backup.md#if-the-restore-was-the-mistake", proof, filepath.Join(c.DataDir, supersededName))}
+}
+
+// CheckSuperseded returns the proof that an earlier start has read.
+func CheckSuperseded(c *config.Config) error {
+	if proof, err := os.ReadFile(filepath.Join(c.DataDir, supersededName)); err == nil && c.DataDir != "" {
+		return supersededError(c, string(proof))
+	}
+	return nil
+}
+
+// OpenFence refuses an old node before it has connected to anything. stop is called if that turns out later.
+func OpenFence(c *config.Config, key *kek.Key, logger *slog.Logger, stop func()) (_ *Fence, err error) {
+	if err := CheckSuperseded(c); err != nil {
+		return nil, err
+	}
+	f := &Fence{config: c, logger: logger, stop: stop}
+	if f.archive, err = c.LocateArchive(key); err != nil {
+		return nil, err
+	}
+	if name, err := os.ReadFile(filepath.Join(c.DataDir, generationName)); err == nil && f.archive != nil {
+		if proof := f.awaitProof(func(ctx context.Context) error { return f.archive.CheckGeneration(ctx, string(name)) }); proof != nil {
+			return nil, f.keepProof(proof)
+		}
+	}
+	return f, nil
+}
+
+// Halted returns why the fence has stopped the node; nil: it has not.
+func (f *Fence) Halted() *exit.Error { return f.err.Load() }
+
+// awaitProof runs a check for which the node waits, and returns nil unless it finds proof in time.
+func (f *Fence) awaitProof(check func(context.Context) error) error {
+	wait := FenceStartWait
+	if f.started.Load() {
+		wait = FenceFailoverWait
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), wait)
+	defer cancel()
+	err := check(ctx)
+	if err == nil || errors.Is(err, archive.ErrSuperseded) {
+		return err
+	}
+	if ctx.Err() != nil {
+		f.started.Store(true)
+	}
+	f.logger.Warn("archive: it has not told whether this journal is the newest; the node goes on, and keeps asking", "error", err)
+	return nil
+}
+
+func (f *Fence) keepProof(proof error) *exit.Error {
+	f.once.Do(func() {
+		if err := atomicfile.Write(f.config.DataDir, supersededName, []byte(proof.Error())); err != nil {
+			f.logger.Error("bank: the reason for this stop cannot be stored; do not start this node again", "error", err)
+		}
+	})
+	return supersededError(f.config, proof.Error())
+}
+
+// BeforeLeading is cluster.Config.BeforeLeading. Only a leader grants, resolves, and sends webhooks and notices.
+func (f *Fence) BeforeLeading(node *cluster.Node) {
+	if err := CheckDrill(f.config, node); err != nil {
+		f.halt(node, err)
+	} else if f.archive != nil {
+		if proof := f.awaitProof(func(ctx context.Context) error { return f.archive.CheckLeader(ctx, node) }); proof != nil {
+			f.halt(node, f.keepProof(proof))
+		}
+	}
+}
+
+// Run keeps asking the archive. The node must have caught up with a leader.
+func (f *Fence) Run(ctx context.Context, node *cluster.Node) {
+	f.started.Store(true)
+	stored := ""
+	for range ticks.NowAndEvery(ctx, FenceEvery) {
+		name := archive.GenerationName(node.LogPosition())
+		if name != stored && atomicfile.Write(f.config.DataDir, generationName, []byte(name)) == nil {
+			stored = name
+		}
+		var err error
+		if node.Leading() {
+			err = f.archive.CheckLeader(ctx, node)
+		} else {
+			err = f.archive.CheckGeneration(ctx, name)
+		}
+		if errors.Is(err, archive.ErrSuperseded) { // the writer reports failures of the storage
+			f.halt(node, f.keepProof(err))
+			return
+		}
+	}
+}
+
+// halt ends the node. Unlike an orderly stop, it does not finish what is queued.
+func (f *Fence) halt(node *cluster.Node, why *exit.Error) {
+	node.Resign()
+	f.err.Store(why)
+	f.stop()
+}

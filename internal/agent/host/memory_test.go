@@ -1,0 +1,93 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"testing"
+	"testing/synctest"
+)
+
+func TestEverythingIsBounded_MemoryWhileLittleIsLive(t *testing.T) {
+	f := func(live uint64, limit int64, growth int) {
+		t.Helper()
+		if gotLimit, gotGrowth := memoryLimit(live); gotLimit != limit || gotGrowth != growth {
+			t.Errorf("with %d MiB live the limit is %d MiB and the growth %d %%, want %d and %d", live>>20, gotLimit>>20, gotGrowth, limit>>20, growth)
+		}
+	}
+	f(0, MemoryLimit, -1)
+	f(254<<20, 350<<20, -1)           // 15,000 strangers
+	f(memoryLive, 384<<20, -1)        // a limit close to what is live would be as bad as one below it
+	f(4<<30, math.MaxInt64, 50)       // a large journal is not collected without end
+	f(MemoryLimit, math.MaxInt64, 50) // a limit below what is live would do that
+}
+
+func TestEverythingIsBounded_TheLimitIsInForceAndTheEnvironmentIsNotOverruled(t *testing.T) {
+	before, growth := debug.SetMemoryLimit(-1), debug.SetGCPercent(100)
+	defer debug.SetMemoryLimit(before)
+	defer debug.SetGCPercent(growth)
+	f := func(limitSet, growthSet string, limit int64, growth int) {
+		t.Helper()
+		t.Setenv("GOMEMLIMIT", limitSet)
+		t.Setenv("GOGC", growthSet)
+		debug.SetMemoryLimit(math.MaxInt64)
+		debug.SetGCPercent(50)
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			go BoundMemory(ctx)
+			synctest.Wait()
+			cancel()
+		})
+		if gotLimit, gotGrowth := debug.SetMemoryLimit(-1), debug.SetGCPercent(100); gotLimit != limit || gotGrowth != growth {
+			t.Errorf("with GOMEMLIMIT=%q and GOGC=%q the limit is %d and the growth %d, want %d and %d", limitSet, growthSet, gotLimit, gotGrowth, limit, growth)
+		}
+	}
+	f("", "", MemoryLimit, -1)
+	f("", "50", MemoryLimit, 50)
+	f("1GiB", "", math.MaxInt64, 50)
+}
+
+// If stacks did not count, they would use up the headroom, and the node would do nothing but collect garbage.
+func TestLiveMemory_CountsTheStacksOfWaitingRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for range 2000 {
+			go func() {
+				var frame [48 << 10]byte
+				<-t.Context().Done()
+				runtime.KeepAlive(&frame)
+			}()
+		}
+		synctest.Wait()
+		runtime.GC()
+		var m runtime.MemStats
+		runtime.ReadMemStats(&m)
+		if got := liveMemory(); m.StackInuse < memoryHeadroom || got < m.HeapAlloc+m.StackInuse {
+			t.Errorf("%d MiB count as live, of %d MiB of objects and %d MiB of stacks", got>>20, m.HeapAlloc>>20, m.StackInuse>>20)
+		}
+	})
+}
+
+func TestMachineMemory_IsTheLeastOfTheMachineAndItsControlGroups(t *testing.T) {
+	root := t.TempDir()
+	for name, text := range map[string]string{
+		"meminfo": "MemTotal:        8388608 kB\nMemFree: 1 kB\n", "open/memory.max": "max\n", "large/memory.max": "99999999999\n",
+		"slice/memory.max": "1073741824\n", "slice/unit/memory.max": "max\n",
+	} {
+		path := filepath.Join(root, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for group, want := range map[string]int64{"open": 8 << 30, "large": 8 << 30, "slice/unit": 1 << 30} {
+		if got := machineMemory(filepath.Join(root, "meminfo"), filepath.Join(root, group)); got != want {
+			t.Errorf("%s: %d bytes, want %d", group, got, want)
+		}
+	}
+	if got := machineMemory(filepath.Join(root, "missing"), ""); got != 0 {
+		t.Errorf("%d bytes without a file", got)
+	}
+}
