@@ -65,3 +65,22 @@ func TestDiscoveryFollowsTheVerdict(t *testing.T) {
 	f(verdict.Degraded, verdict.PartnerFlood, "OK", "OK")
 	f(verdict.Failing, verdict.TrafficStopped, "OK", "OK")
 }
+
+func TestPartnersAreNotToldWhatCompletesTheVerdictForOperators(t *testing.T) {
+	f := func(found verdict.Finding, local verdict.Local) {
+		t.Helper()
+		v := verdict.Verdict{Finding: found}.Complete(local)
+		if v.Cause == found.Cause {
+			t.Errorf("operators are not told of %+v", local)
+		}
+		h := newFixture(t, newBank(t), func(c *Config) { c.Verdict = func() verdict.Verdict { return v } }, edge.Limits{})
+		r := h.call("GET", "/discovery/status", "")
+		if r.text(t, "status") != "OK" || r.text(t, "verdict") != string(found.Level) || r.text(t, "cause") != string(found.Cause) {
+			t.Errorf("with %+v, partners are told %s", local, r.body)
+		}
+	}
+	good := verdict.Finding{Level: verdict.Good, Cause: verdict.None}
+	f(good, verdict.Local{Held: true})
+	f(good, verdict.Local{Closed: []string{"inquiry", "confirm"}})
+	f(verdict.Finding{Level: verdict.Failing, Cause: verdict.NoLeader}, verdict.Local{Missing: []uint32{2, 3}})
+}

@@ -6,12 +6,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,6 +26,7 @@ import (
 	"netbank/internal/agent"
 	"netbank/internal/agent/config"
 	"netbank/internal/exit"
+	"netbank/internal/health"
 )
 
 // A worker that stays away leaves the journal, and one that is there stays, however long.
@@ -248,6 +251,41 @@ func TestTheLeaderTellsWhichNodesWereStartedWithOtherFlags(t *testing.T) {
 	c.BankName, c.NoLine = "Another Bank", !c.NoLine
 	defer runs(t, c)()
 	advises(t, leader, "Node 2: This node was started with another --bank-name, --no-line than the leader")
+}
+
+func TestANodesWarningIsInEveryStatus_AndInItsOwnMetrics(t *testing.T) {
+	leader := start(t, func(c *config.Config) { c.Cluster, c.PeerAddr, c.BootstrapExpect = "main", free(t), 1 })
+	worker := &running{config: invited(t, leader)}
+	worker.config.BankName = "Another Bank"
+	defer runs(t, worker.config)()
+	advises(t, leader, "Node 2: This node was started with another --bank-name")
+	f := func(asked *running, code health.Code, want string) {
+		t.Helper()
+		got := ""
+		// The worker does without the leader's part if that is slow to come.
+		for limit := time.Now().Add(20 * time.Second); got != want && time.Now().Before(limit); time.Sleep(20 * time.Millisecond) {
+			var s ops.Status
+			call(t, asked, http.MethodGet, "/api/v1/status", nil, &s)
+			got = ""
+			for _, c := range s.Conditions {
+				if c.Code == code {
+					got += fmt.Sprintf("%s of node %d, ", c.Severity, c.Node)
+				}
+			}
+			metric := regexp.MustCompile(`netbank_condition{code="` + string(code) + `".*} (\d)`)
+			got += "metric " + string(metric.FindSubmatch(fetch(t, asked, http.MethodGet, "/metrics", nil))[1])
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", code, got, want)
+		}
+	}
+	f(worker, "settings-differ", "warning of node 0, metric 1")
+	f(leader, "settings-differ", "warning of node 2, metric 0")
+	for _, asked := range []*running{leader, worker} {
+		f(asked, "no-archive", "note of node 0, metric 1")
+		f(asked, "no-limits", "note of node 0, metric 1")
+		f(asked, health.Other, "metric 0")
+	}
 }
 
 // advises waits until a leader gives an advice that begins like this.

@@ -47,3 +47,17 @@ func TestHold_TwoOperatorsEndALostPaymentAndAReversalEndsAnother(t *testing.T) {
 		is(decided, "ACSC")
 	})
 }
+
+func TestHold_AnIdleBankIsDegradedForOperators_AndOpenForPartners(t *testing.T) {
+	Run(t, func(b *Bank) {
+		b.Restore(b.Backup())
+		time.Sleep(3 * time.Second)
+		b.Operate(1, []string{"status", "--check"}, "degraded (held)", "[held]")
+		if c, err := b.Partner.Capacity(); err != nil || c.Advice != flow.AdviceOpen {
+			t.Errorf("partners are told %+v: %v", c, err)
+		}
+		b.Operate(0, []string{"hold", "release", "--yes", "--reason", "nothing was lost"})
+		time.Sleep(time.Second)
+		b.Operate(0, []string{"status", "--check"}, "note: The bank has no limits")
+	})
+}
