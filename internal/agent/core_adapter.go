@@ -102,35 +102,32 @@ func (c core) Balance(ctx context.Context, account, currency string) (journal.Mo
 }
 
 // coreConditions tells operators what the guard has found out about the core.
-func (a *Agent) coreConditions() (all []health.Condition) {
-	if a.link == nil {
-		return nil
-	}
-	if a.onStandby() {
+func coreConditions(link *guard.Connector) (all []health.Condition) {
+	if onStandby(link) {
 		all = append(all, health.New("node.core-standby"))
 	}
-	switch cause := a.link.Unreadable(); {
-	case cause == nil || a.link.Suspended(): // then a check says it
+	switch cause := link.Unreadable(); {
+	case cause == nil || link.Suspended(): // then a check says it
 	case errors.Is(cause, guard.ErrUndecided):
 		all = append(all, health.New("node.core-undecided", "error", cause))
 	default:
 		all = append(all, health.New("node.core-unreadable", "error", cause, "remedy", phrase.New("check.do.dialect")))
 	}
-	if why := a.link.Distrust(); why != "" {
+	if why := link.Distrust(); why != "" {
 		all = append(all, health.New("node.core-distrusted", "error", phrase.Untranslated(why)))
 	}
 	return all
 }
 
-func (a *Agent) onStandby() bool {
-	both, ok := a.link.Connector.(*failover.Connector)
+func onStandby(link *guard.Connector) bool {
+	both, ok := link.Connector.(*failover.Connector)
 	return ok && both.OnStandby()
 }
 
 // watchCore adds the same as metrics.
-func (a *Agent) watchCore() {
+func watchCore(link *guard.Connector, registry prometheus.Registerer) {
 	flag := func(name, help string, set func() bool) {
-		a.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
 			if set() {
 				return 1
 			}
@@ -139,7 +136,7 @@ func (a *Agent) watchCore() {
 	}
 	flag("netbank_core_answers_unreadable",
 		"1 if this node sends no debits, or only one on trial, because the core's answers cannot be read or decide nothing, else 0.",
-		func() bool { return a.link.Unreadable() != nil })
-	flag("netbank_core_standby_used", "1 if this node calls the core at its standby address, else 0.", a.onStandby)
-	flag("netbank_core_inquiries_distrusted", "1 if the core has failed this node's test of its inquiries, else 0.", func() bool { return a.link.Distrust() != "" })
+		func() bool { return link.Unreadable() != nil })
+	flag("netbank_core_standby_used", "1 if this node calls the core at its standby address, else 0.", func() bool { return onStandby(link) })
+	flag("netbank_core_inquiries_distrusted", "1 if the core has failed this node's test of its inquiries, else 0.", func() bool { return link.Distrust() != "" })
 }

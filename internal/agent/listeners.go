@@ -105,8 +105,8 @@ func (a *Agent) serveMetrics() (stop func(), err error) {
 }
 
 // proxyConditions says that customers seem to come through a proxy that is not trusted, if they do.
-func (a *Agent) proxyConditions() (advice []health.Condition) {
-	for _, l := range a.arrivals.listeners {
+func proxyConditions(listeners []*edge.Listener) (advice []health.Condition) {
+	for _, l := range listeners {
 		if text := l.ProxyPhrase(); text != nil {
 			advice = append(advice, health.Of(text))
 		}

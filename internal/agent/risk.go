@@ -27,8 +27,8 @@ func (a *Agent) openRisk() error {
 }
 
 // riskConditions says that the risk engine is silent at this node. The verdict names that only once several customers have met it.
-func (a *Agent) riskConditions() []health.Condition {
-	if e := a.risk.Load(); e == nil || !e.Silent() {
+func riskConditions(e *risk.Engine) []health.Condition {
+	if e == nil || !e.Silent() {
 		return nil
 	}
 	return []health.Condition{health.New("node.risk-silent")}
