@@ -14,8 +14,10 @@ import (
 	"netbank/internal/exit"
 )
 
+// RunsAlone reports whether the node belongs to no cluster.
 func (c *Config) RunsAlone() bool { return c.PeerAddr == "" && c.Role != peer.Worker.String() }
 
+// JoinsByKey reports whether the node is a worker that needs no join token.
 func (c *Config) JoinsByKey() bool { return c.JoinByKey && c.Role == peer.Worker.String() }
 
 // checkCluster refuses flags that contradict each other, and sets the advertised address.

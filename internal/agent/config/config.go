@@ -126,6 +126,7 @@ func FlagError(flag string, err error) error {
 // HasLine reports whether new customers wait in the waiting room.
 func (c *Config) HasLine() bool { return !c.NoLine && !c.Lab.AdmissionOff }
 
+// HiddenCustomers is the warning for HidesCustomers.
 const HiddenCustomers = "all customers seem to have the address of the balancer at which their TLS ends, so wrong sign-ins are not counted by address; let it send X-Forwarded-For or the PROXY protocol, and name it in --proxy-from"
 
 // HidesCustomers reports whether customers' TLS ends at a balancer that does not tell their addresses.
@@ -188,6 +189,7 @@ func (c *Config) Mistakes() []error {
 	return wrong
 }
 
+// CheckHostPort refuses an address without a port.
 func CheckHostPort(flag, addr string) error {
 	if _, port, err := net.SplitHostPort(addr); err != nil || port == "" { // without a port, the system would choose one
 		return exit.Usage("%s is %q; write host:port", flag, addr)
@@ -208,11 +210,13 @@ func (c *Config) checkCustomerURL() error {
 	return FlagError("--passkey-domain", err)
 }
 
+// LoadKey reads --kek-file.
 func (c *Config) LoadKey() (*kek.Key, error) {
 	key, err := kek.Load(c.KEKFile)
 	return key, FlagError("--kek-file", err)
 }
 
+// PasskeySite returns the site to which customers' passkeys belong.
 func (c *Config) PasskeySite() (session.PasskeySite, error) {
 	return session.NewPasskeySite(c.CustomerURL, c.PasskeyDomain, c.BankName)
 }

@@ -98,6 +98,7 @@ func (c *CoreConnection) Each() (all []CoreConnection) {
 	return all
 }
 
+// AddressFlag names the flag that says where the core is.
 func (c *CoreConnection) AddressFlag() string {
 	if c.CoreURL != "" {
 		return "--core-url"
@@ -192,6 +193,7 @@ func (c *CoreCredentials) tlsTo(u *url.URL, authorities *x509.CertPool) *tls.Con
 	return t
 }
 
+// ReadCertificates reads a PEM file that has at least one certificate, and nothing else.
 func ReadCertificates(flag, path string) (all []*x509.Certificate, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -262,6 +264,7 @@ func (c *CoreConnection) LinkConfig(o ConnectOptions) corelink.Config {
 	return config
 }
 
+// HTTPConfig returns the configuration of the JSON connector.
 func (c *CoreConnection) HTTPConfig(o ConnectOptions) corehttp.Config {
 	config := corehttp.Config{
 		URL: c.CoreURL, Refunds: c.CoreRefunds, ConnsMax: min(2*o.Calls+cluster.FirstStepsMax+cluster.ResolversMax, corehttp.MaxConns),

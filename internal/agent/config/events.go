@@ -32,4 +32,5 @@ func (c *EventFlags) checkEvents() error {
 	return nil
 }
 
+// EventsKept returns --events-keep, or its default.
 func (c *EventFlags) EventsKept() time.Duration { return cmp.Or(c.EventsKeep, 7*24*time.Hour) }

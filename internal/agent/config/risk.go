@@ -30,6 +30,7 @@ func (f *RiskFlags) checkRisk() error {
 	return cmp.Or(FlagError("--risk-url", risk.CheckURL(f.RiskURL)), amounts)
 }
 
+// RiskToken reads --risk-token-file; empty: there is none.
 func (f *RiskFlags) RiskToken() (string, error) {
 	if f.RiskTokenFile == "" {
 		return "", nil
@@ -38,6 +39,7 @@ func (f *RiskFlags) RiskToken() (string, error) {
 	return token, FlagError("--risk-token-file", err)
 }
 
+// RiskSilentLimits returns --risk-silent-max in minor units.
 func (f *RiskFlags) RiskSilentLimits() map[string]int64 {
 	most, _ := amountsOf("--risk-silent-max", f.RiskSilentMax) // checked at the start
 	return most

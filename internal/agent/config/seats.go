@@ -37,6 +37,7 @@ func (c *Config) Gate(seats int) gate.Config {
 	return gate.Config{Ceiling: seats, Seek: true}
 }
 
+// CheckCapacity refuses an invalid --core-capacity.
 func (c *Config) CheckCapacity() error {
 	if c.CoreCapacity < 0 || c.CoreCapacity > journal.CapacityMax {
 		return exit.Usage("--core-capacity is %d; it must be 1 to %d, or 0 to have it measured", c.CoreCapacity, journal.CapacityMax)

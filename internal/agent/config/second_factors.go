@@ -53,6 +53,7 @@ func amountsOf(flag string, amounts []string) (map[string]int64, error) {
 	return most, nil
 }
 
+// GatewayToken reads --message-gateway-token-file; empty: there is none.
 func (c *Config) GatewayToken() (string, error) {
 	if c.MessageGatewayTokenFile == "" {
 		return "", nil

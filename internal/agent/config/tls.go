@@ -21,6 +21,7 @@ func (c *Config) CustomerTLS() (*tls.Config, error) {
 	return &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}}, nil
 }
 
+// PartnerTLS reads the files of the partner API's listener.
 func (c *Config) PartnerTLS() (*tls.Config, error) {
 	pair, pool, err := readTLS("partner", c.PartnerCert, c.PartnerKey, c.PartnerCA)
 	if err != nil {
@@ -29,6 +30,7 @@ func (c *Config) PartnerTLS() (*tls.Config, error) {
 	return partner.ServerTLS(pair, pool)
 }
 
+// OperatorTLS reads the files of the operator port.
 func (c *Config) OperatorTLS() (*tls.Config, error) {
 	pair, pool, err := readTLS("operator", c.OperatorCert, c.OperatorKey, c.OperatorCA)
 	if err != nil {
@@ -58,6 +60,7 @@ func ReadPair(name, cert, key string) (tls.Certificate, error) {
 	return pair, nil
 }
 
+// ReadPool reads the authorities in the PEM file that a flag names.
 func ReadPool(flag, path string) (*x509.CertPool, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -40,6 +40,7 @@ func EnsureToken(path string) error {
 	return nil
 }
 
+// UncreatableToken explains how to make a token file that the node cannot create.
 func UncreatableToken(path string, err error) error {
 	return fmt.Errorf("bank: the token file %s does not exist and cannot be created (%w); create it with `openssl rand -hex 32 > %[1]s`, readable by its owner only", path, err)
 }

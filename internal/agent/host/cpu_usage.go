@@ -59,6 +59,7 @@ func cgroupOf(of, root string) string {
 	return ""
 }
 
+// OwnCgroup returns the directory of this process's control group; empty: there is none.
 func OwnCgroup() string {
 	text, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
