@@ -9,7 +9,8 @@ type Local struct {
 	Missing []uint32 // the coordinators that it cannot reach, if the others are no quorum
 }
 
-// Complete returns the verdict for operators, which never calls a bank good that is held or closed.
+// Complete returns the verdict for operators, which never calls a bank good that is held or closed. It replaces what an
+// earlier call has added.
 func (v Verdict) Complete(l Local) Verdict {
 	v = v.ForPartners()
 	v.judged = new(v)

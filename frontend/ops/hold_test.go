@@ -107,7 +107,7 @@ func TestHold_ReleaseWarnsOfKeysThatCannotBeBlocked(t *testing.T) {
 	}
 }
 
-// The Monitor is that of another program, whose verdict knows of neither.
+// The monitor has not noticed yet.
 func TestStatusDoesNotCallAHeldOrClosedBankGood(t *testing.T) {
 	f := func(b *fakeBank, want verdict.Level) {
 		t.Helper()

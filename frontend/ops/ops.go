@@ -267,7 +267,7 @@ func New(c Config) (http.Handler, error) {
 	if p.metrics, err = newMetrics(c.Registerer, &conditionCollector{read: p.conditions}); err != nil {
 		return nil, err
 	}
-	if m, final := c.Monitor.(finalMonitor); final {
+	if m, ok := c.Monitor.(quorumWatcher); ok {
 		m.WatchQuorum(p.missingForQuorum)
 	}
 	mux := http.NewServeMux()

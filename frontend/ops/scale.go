@@ -148,7 +148,7 @@ func (p *port) scaleNow() (s Scale, ok bool) {
 			s.Nodes = append(s.Nodes, n)
 		}
 	}
-	if h := p.health(verdict.Local{}); h != nil && h.Level != verdict.Good {
+	if h := p.health(nil); h != nil && h.Level != verdict.Good {
 		s.Health = h
 	}
 	config, found := p.Levers.Watch()

@@ -11,26 +11,27 @@ import (
 
 func healthOf(v verdict.Verdict) *Health { return &Health{Verdict: v, Text: v.Text(verdict.English)} }
 
-// finalMonitor is a Monitor whose verdict is final. Monitor itself is released, and cannot gain the method.
-type finalMonitor interface {
+// quorumWatcher is a Monitor that can tell a lost quorum. Monitor itself is released, and cannot gain the method.
+type quorumWatcher interface {
 	WatchQuorum(findMissing func() []uint32)
 }
 
-var _ finalMonitor = (*monitor.Monitor)(nil)
+var _ quorumWatcher = (*monitor.Monitor)(nil)
 
-// health returns the verdict; nil: there is no monitor. That of another program's Monitor is completed with local.
-func (p *port) health(local verdict.Local) *Health {
+// health returns the verdict; nil: there is no monitor. local is what the same answer says about the node, if it says anything.
+// The monitor has read that up to a moment earlier, and one answer must not contradict itself.
+func (p *port) health(local *verdict.Local) *Health {
 	if p.Monitor == nil {
 		return nil
 	}
 	v := p.Monitor.Verdict()
-	if _, final := p.Monitor.(finalMonitor); final {
-		return healthOf(v)
+	if v.Cause == verdict.NoLeader || v.Cause == verdict.NoQuorum {
+		local = &verdict.Local{Missing: p.missingForQuorum()}
 	}
-	if v.Cause == verdict.NoLeader {
-		local.Missing = p.missingForQuorum()
+	if local != nil {
+		v = v.Complete(*local)
 	}
-	return healthOf(v.Complete(local))
+	return healthOf(v)
 }
 
 // series answers from this node, so it works without a leader. Only a worker has to ask the leader for the minutes.
@@ -74,6 +75,6 @@ func (p *port) ownSeries(w http.ResponseWriter, r *http.Request) {
 		}
 		s.Samples = append(s.Samples, minutes...)
 	}
-	s.Health = p.health(verdict.Local{})
+	s.Health = p.health(nil)
 	answer(w, http.StatusOK, s)
 }

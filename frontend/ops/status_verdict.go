@@ -105,8 +105,8 @@ func (s *nodeStatus) refused(class gate.Class) string {
 	return ""
 }
 
-func (s *nodeStatus) local() verdict.Local {
-	l := verdict.Local{Held: s.Restored != nil}
+func (s *nodeStatus) local() *verdict.Local {
+	l := &verdict.Local{Held: s.Restored != nil}
 	for _, c := range s.Classes {
 		if c.Refused == gate.Plan.String() {
 			l.Closed = append(l.Closed, c.Class)
