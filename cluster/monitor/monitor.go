@@ -81,6 +81,7 @@ type Monitor struct {
 	// missing because the node was not there, and not because the bank was closed.
 	followedFrom time.Time
 	local        verdict.Local   // at the last look, without Closed
+	holdChanged  time.Time       // when local.Held last did
 	findMissing  func() []uint32 // see WatchQuorum
 }
 
@@ -123,6 +124,9 @@ func (m *Monitor) readLocal() {
 		local.Missing = findMissing()
 	}
 	m.lock.Lock()
+	if local.Held != m.local.Held {
+		m.holdChanged = m.now()
+	}
 	m.local = local
 	m.lock.Unlock()
 }
@@ -220,7 +224,11 @@ func (m *Monitor) Verdict() verdict.Verdict {
 	defer m.lock.Unlock()
 	local := m.local
 	local.Closed = closedClasses(m.Node)
-	return m.judged().Complete(local)
+	v := m.judged()
+	if v.Level == verdict.Good && m.holdChanged.After(v.Since) {
+		v.Since = m.holdChanged
+	}
+	return v.Complete(local)
 }
 
 // judged returns the leader's verdict, or else this node's own. The lock is held.

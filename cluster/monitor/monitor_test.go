@@ -203,3 +203,22 @@ func TestANodesCountersCountFromItsFirstReportAndAfterARestart(t *testing.T) {
 		}
 	}
 }
+
+func TestAHoldIsNeitherSentNorRecorded_AndTheBankIsGoodSinceItsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &fakeNode{leading: true}
+		n.status.Counts.Restored = 1
+		m := open(t, n, new([]Member), nil)
+		pass(10, m)
+		names(t, m, verdict.Held)
+		if r := m.Report(); r.Verdict.Level != verdict.Good || r.Seconds[0].Service != verdict.Open {
+			t.Errorf("older nodes and the monthly report get %+v", r)
+		}
+		n.status.Counts.Restored = 0
+		ended := time.Now()
+		pass(10, m)
+		if v := m.Verdict(); v.Level != verdict.Good || v.Since.Sub(ended) != lookEvery {
+			t.Errorf("%+v; the hold ended at %v", v, ended)
+		}
+	})
+}

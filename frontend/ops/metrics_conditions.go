@@ -6,12 +6,10 @@ import (
 	"net/url"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/frontend/ops/internal/api"
-	"netbank/frontend/ops/internal/console"
 	"netbank/internal/health"
 )
 
@@ -41,24 +39,20 @@ func (c *conditionCollector) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-// current returns the last reading if a new one is slow, so that a sick part does not hold up all other metrics.
+// current returns the last reading if the node hangs, so that its alerts go on and its other metrics are still served.
 func (c *conditionCollector) current() []Condition {
-	wait := console.LeaderWait
-	if c.last.Load() == nil {
-		wait = GlanceTimeout
-	}
-	all, since, ok := c.reading.callWithin(wait, func() []Condition {
+	all, _, ok := c.reading.call(func() []Condition {
 		all := c.read()
 		c.last.Store(&all)
 		return all
 	})
-	if last := c.last.Load(); !ok && last != nil {
+	if ok {
+		return all
+	}
+	if last := c.last.Load(); last != nil {
 		all = slices.Clone(*last)
 	}
-	if !ok && time.Since(since) >= GlanceTimeout {
-		all = append(all, health.New("advice.unresponsive"))
-	}
-	return all
+	return append(all, health.New("advice.unresponsive"))
 }
 
 // conditions returns those that a request for the status would get.

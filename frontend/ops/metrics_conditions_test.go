@@ -9,7 +9,7 @@ import (
 	"netbank/internal/health"
 )
 
-func TestANodeThatHangsKeepsItsLastConditions_AndHoldsUpNoScrape(t *testing.T) {
+func TestANodeThatHangsKeepsItsLastConditions_AndASlowOneDoesNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		answers := make(chan []Condition, 1)
 		defer close(answers)
@@ -19,17 +19,14 @@ func TestANodeThatHangsKeepsItsLastConditions_AndHoldsUpNoScrape(t *testing.T) {
 			began := time.Now()
 			got := c.current()
 			same := slices.EqualFunc(got, want, func(c Condition, code health.Code) bool { return c.Code == code })
-			if took := time.Since(began); !same || took > time.Second/4 {
+			if took := time.Since(began); !same || took > GlanceTimeout {
 				t.Errorf("after %v: %+v, want %v", took, got, want)
 			}
 		}
 		answers <- []Condition{health.New("node.gateway")}
 		f("gateway-failing")
-		f("gateway-failing")
-		time.Sleep(GlanceTimeout)
 		f("gateway-failing", "unresponsive")
-		answers <- nil
-		synctest.Wait()
+		time.AfterFunc(ReadDialTimeout+MissingAfter, func() { answers <- nil })
 		f()
 	})
 }

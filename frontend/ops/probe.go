@@ -19,10 +19,6 @@ type probeCall[T any] struct {
 
 // call returns the result of f, or since when it has been pending.
 func (g *probe[T]) call(f func() T) (value T, since time.Time, ok bool) {
-	return g.callWithin(GlanceTimeout, f)
-}
-
-func (g *probe[T]) callWithin(wait time.Duration, f func() T) (value T, since time.Time, ok bool) {
 	g.lock.Lock()
 	a := g.pending
 	if a == nil {
@@ -37,7 +33,7 @@ func (g *probe[T]) callWithin(wait time.Duration, f func() T) (value T, since ti
 		}()
 	}
 	g.lock.Unlock()
-	limit := time.NewTimer(wait)
+	limit := time.NewTimer(GlanceTimeout)
 	defer limit.Stop()
 	select {
 	case <-a.done:

@@ -51,7 +51,7 @@ func (s *nodeStatus) completeConditions(leader *Status) {
 // onlyAtLeader returns the conditions of the cluster that this node has not found, for example because it has no journal.
 func onlyAtLeader(leaders, own []Condition) (all []Condition) {
 	for _, c := range leaders {
-		found := slices.ContainsFunc(own, func(o Condition) bool { return o.Code == c.Code })
+		found := slices.ContainsFunc(own, func(o Condition) bool { return o.Code == c.Code && c.Phrase.Is(o.Phrase.Key) })
 		if c.Scope == health.Cluster && !found {
 			all = append(all, c)
 		}

@@ -25,7 +25,7 @@ The bank's limits hold for each customer, beside the limits of mandates and the 
 They are kept in the journal and apply on every node at once. Days begin at midnight in the bank's time zone. Refunds are not limited.`
 }
 
-// noLimits is what limits show says about a bank without limits.
+// noLimits is what status and limits show say about a bank without limits.
 const noLimits = "none, so a passkey pays any amount; to set some, see `netbank limits set --help`"
 
 type limitsShow struct{ reading }

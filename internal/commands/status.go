@@ -106,10 +106,11 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 		t.say("stored    %s", v.Storage.Usage())
 	}
 	if v.NoLimits {
-		t.say("limits    none")
+		t.say("limits    %s", withRemedy(v, "none", noLimits))
 	}
 	if v.NoImportApproval {
-		t.say("imports   one operator can widen access")
+		const fact = "one operator can widen access"
+		t.say("imports   %s", withRemedy(v, fact, fact+"; to require two, run `netbank approvals on --imports --reason TEXT`"))
 	}
 	if v.ReferenceRange > 0 {
 		t.say("range     %d: references at the core begin with %s", v.ReferenceRange, strings.ToUpper(strconv.FormatInt(int64(v.ReferenceRange), 36)))
@@ -125,7 +126,7 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	} else if v.Drill {
 		t.say("archive   none: this is a drill")
 	} else if v.Role != ops.RoleWorker || v.FiguresFrom != 0 {
-		t.say("archive   none")
+		t.say("archive   %s", withRemedy(v, "none", "none: the loss of all disks would lose everything since the last backup; give the coordinators --archive"))
 	}
 	for _, e := range v.Expiring {
 		t.say("expires   %s  %s", local(e.Expires), strings.TrimSpace(fmt.Sprintf("%s %q %s", e.Kind, e.Name, e.File)))
@@ -165,6 +166,14 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 		t.say("")
 		t.printMembers(&members, asked)
 	}
+}
+
+// withRemedy returns the long text for a node of version 0.4.0 or earlier. A newer one has the remedy in a note.
+func withRemedy(v *ops.Status, short, long string) string {
+	if v.Conditions == nil {
+		return long
+	}
+	return short
 }
 
 // printQueue prints the queue of confirmations. A leader of version 0.2.0 or earlier does not tell its wait.

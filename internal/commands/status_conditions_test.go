@@ -48,6 +48,10 @@ func TestEveryConditionIsInStatusConsoleAndMetrics(t *testing.T) {
 			has("the console", pageOf(port, path), fmt.Sprintf(`%s</span> <code class="soft">%s</code>`, badges[i], row.Code))
 		}
 
+		if linked := strings.Contains(pageOf(port, "/"), `href="/#advice"`); linked != (row.Severity == health.Warning) {
+			t.Errorf("%s: the banner leads to it: %v", row.Code, linked)
+		}
+
 		metrics := pageOf(port, "/metrics")
 		has("/metrics", metrics, fmt.Sprintf("netbank_condition{code=%q,severity=%q} 1\n", row.Code, row.Severity))
 		if zeros := regexp.MustCompile(`netbank_condition{.*} 0\n`).FindAllString(metrics, -1); len(zeros) != len(health.Table())-1 {
@@ -57,9 +61,9 @@ func TestEveryConditionIsInStatusConsoleAndMetrics(t *testing.T) {
 }
 
 func TestStatusPrintsTheAdviceOfAnOlderNode(t *testing.T) {
-	old := ops.Status{Ready: true, Advice: []string{"Look at the disk."}, Cluster: &ops.Members{Advice: []ops.Advice{{Text: "Node 2 is down."}}}}
+	old := ops.Status{Ready: true, NoLimits: true, Advice: []string{"Look at the disk."}, Cluster: &ops.Members{Advice: []ops.Advice{{Text: "Node 2 is down."}}}}
 	_, out, _ := newNode(t, http.StatusOK, old).try(t, "", false, "status")
-	if !strings.Contains(out, "! Look at the disk.") || !strings.Contains(out, "! Node 2 is down.") {
+	if !strings.Contains(out, "! Look at the disk.") || !strings.Contains(out, "! Node 2 is down.") || !strings.Contains(out, "limits set --help") {
 		t.Error(out)
 	}
 }

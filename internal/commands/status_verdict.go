@@ -65,7 +65,7 @@ func (t *terminal) printVerdict(v *ops.Status, asked *operator) {
 		}
 	}
 	if !strings.HasPrefix(headline, v.Verdict) {
-		t.say("  ! %s.", v.Verdict)
+		t.say("  this node:  %s.", v.Verdict)
 	}
 	if v.Conditions == nil { // version 0.4.0 or earlier
 		for _, line := range v.Advice {

@@ -79,7 +79,7 @@ var table = []Row{
 	row("in-doubt", Warning, Cluster, "advice.in-doubt"),
 	row("disagreements", Warning, Cluster, "advice.disagreements"),
 	row("journal-filling", Warning, Cluster, "advice.stored"),
-	row(ClassClosed, Warning, Cluster, "advice.closed"),
+	row(ClassClosed, Note, Cluster, "advice.closed"),
 	row("customers-wait", Note, Cluster, "advice.line"),
 	row("bottleneck", Note, Cluster, "advice.bottleneck"),
 

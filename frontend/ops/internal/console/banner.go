@@ -58,6 +58,9 @@ func (p *Console) bannerOf(l locale, s *ownStatus) *banner {
 		Level: v.Level, Title: strings.ReplaceAll(text.Headline, "`", ""), Headline: sentenceHTML(text.Headline), Cause: sentenceHTML(text.Cause),
 		Button: p.buttonFor(l, s, v.Finding), Since: v.Since, Advises: text.Remedy != "",
 	}
+	if len(health.With(s.Conditions, health.Warning)) > 0 {
+		b.Advises = true
+	}
 	if s.Drill && b.Cause == "" { // nobody must take it for the bank
 		b.Cause = l.phrase(phrase.New("node.drill"))
 	}
