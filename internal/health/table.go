@@ -97,6 +97,7 @@ var table = []Row{
 	row("archive-on-same-disk", Note, Node, "node.archive.same-disk"),
 
 	// Keys and certificates.
+	row("bad-file", Warning, Node, "node.bad-file"),
 	row("certificate-expires", Warning, Node, "node.certificate.expires", "node.certificate.expired"),
 	row("node-certificate-expires", Warning, Cluster, "advice.certificate-expires", "advice.certificate-expired"),
 	row("authority-expires", Warning, Cluster, "advice.authority-expires"),

@@ -82,21 +82,29 @@ func (r *reloadable[T]) reload() error {
 
 // Reloader reloads files periodically.
 type Reloader struct {
-	Reload     func() error
-	lastLogged string // the last error that was logged; empty: the files are good
+	Reload func() error
+	fault  atomic.Pointer[phrase.Phrase] // the last error that was logged; nil: the files are good
 }
 
 // Poll reads the files, and logs an error once.
 func (r *Reloader) Poll(logger *slog.Logger) {
 	err := r.Reload()
 	if err == nil {
-		r.lastLogged = ""
+		r.fault.Store(nil)
 		return
 	}
-	if text := err.Error(); text != r.lastLogged { // perhaps only the first of two files has been replaced
-		r.lastLogged = text
+	if text := err.Error(); text != r.fault.Load().String() { // perhaps only the first of two files has been replaced
+		r.fault.Store(phrase.Untranslated(text))
 		logger.Error("a file with a certificate, key, authority or token is bad; what was read last stays in use", "error", err)
 	}
+}
+
+// Conditions says that the files are bad. Otherwise nobody would notice before the node fails to start again.
+func (r *Reloader) Conditions() []health.Condition {
+	if fault := r.fault.Load(); fault != nil {
+		return []health.Condition{health.New("node.bad-file", "error", fault)}
+	}
+	return nil
 }
 
 // loadFiles reads files for the first time, and has them read again from then on.
@@ -201,8 +209,11 @@ func (f *Files) reloadFiles() {
 	}
 }
 
-// Conditions says which certificates must be replaced soon, and what happens otherwise.
+// Conditions says which files are bad, which certificates must be replaced soon, and what happens otherwise.
 func (f *Files) Conditions() (all []health.Condition) {
+	for _, r := range f.reloaders {
+		all = append(all, r.Conditions()...)
+	}
 	for _, c := range f.certificates {
 		key, end := "node.certificate.expires", c.now().NotAfter
 		if time.Until(end) <= 0 {

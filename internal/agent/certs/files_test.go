@@ -77,6 +77,9 @@ func TestTheTokenIsTheOneThatIsInTheFile(t *testing.T) {
 		if files.reloadFiles(); files.tokens.Load().Operator != want {
 			t.Errorf("with %q in the file, the token is %q", text, files.tokens.Load().Operator)
 		}
+		if warned := files.Conditions()[0].Code == "bad-file"; warned != (want == stolen) {
+			t.Errorf("with %q in the file: %+v", text, files.Conditions())
+		}
 	}
 }
 

@@ -48,7 +48,7 @@ const (
 // Rotation replaces the key-encryption key.
 type Rotation struct {
 	key      *kek.Key
-	file     string
+	file     *certs.Reloader
 	node     *cluster.Node
 	member   *membership.Member // nil: the node runs alone
 	logger   *slog.Logger
@@ -57,15 +57,15 @@ type Rotation struct {
 
 // NewRotation returns the rotation of a key that was read from a file.
 func NewRotation(key *kek.Key, file string, node *cluster.Node, member *membership.Member, logger *slog.Logger) *Rotation {
-	return &Rotation{key: key, file: file, node: node, member: member, logger: logger}
+	reloader := &certs.Reloader{Reload: func() error { return key.Reload(file) }}
+	return &Rotation{key: key, file: reloader, node: node, member: member, logger: logger}
 }
 
 // Run carries out the replacement of the key-encryption key until ctx is done.
 func (r *Rotation) Run(ctx context.Context) {
 	clean, last := 0, ""
-	file := certs.Reloader{Reload: func() error { return r.key.Reload(r.file) }}
 	for range ticks.Every(ctx, RekeyEvery) {
-		file.Poll(r.logger)
+		r.file.Poll(r.logger)
 		r.Follow()
 		ids := r.key.IDs()
 		if len(ids) == 1 || !r.node.Leading() || ids[len(ids)-1] != last {
@@ -109,12 +109,12 @@ func (r *Rotation) Follow() {
 func (r *Rotation) Conditions(oldKeysNeeded func() *phrase.Phrase) []health.Condition {
 	advice := r.rekeying.Load()
 	if advice == nil {
-		return nil
+		return r.file.Conditions()
 	}
 	if health.Of(advice).Code == health.KeyRotationDone {
 		advice = cmp.Or(oldKeysNeeded(), advice)
 	}
-	return []health.Condition{health.Of(advice)}
+	return append(r.file.Conditions(), health.Of(advice))
 }
 
 // rekeyOnce takes the next step. It returns what to tell operators, and whether the old key is not needed any more.
