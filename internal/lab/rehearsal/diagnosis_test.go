@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"netbank/cluster/scaling/expansion"
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
 )
@@ -139,4 +140,20 @@ func TestObserve_TakesTheCauseThatTheBankNamedMostOften(t *testing.T) {
 	f(verdict.AtCeiling, says(12, verdict.None), says(8, verdict.AtCeiling))
 	f(verdict.SignInsStarved, says(6, verdict.SignInStorm), says(6, verdict.SignInsStarved), says(8, verdict.AtCapacity))
 	f(verdict.AtCapacity, says(20, verdict.NodeDown, verdict.Finding{Cause: verdict.AtCapacity}))
+}
+
+func TestTheBusiestCoordinatorIsAsBusyAsItReports(t *testing.T) {
+	status := func(leader int) ops.Status {
+		return ops.Status{Cluster: &ops.Members{Nodes: []ops.Node{
+			{Node: 1, Role: ops.RoleCoordinator, Load: &expansion.Pressure{Processor: 20}},
+			{Node: 2, Role: ops.RoleCoordinator, Load: &expansion.Pressure{Processor: leader}},
+			{Node: 3, Role: ops.RoleCoordinator}, // it is down
+			{Node: 4, Role: ops.RoleWorker, Load: &expansion.Pressure{Processor: 100}},
+		}}}
+	}
+	var s Step
+	s.Observe(Observation{Statuses: []ops.Status{status(80), {}, status(100)}}, nil, &ops.Scale{})
+	if s.LeaderBusy != 0.9 || s.Coordinators != 2 {
+		t.Errorf("the busiest of %d coordinators is %v busy", s.Coordinators, s.LeaderBusy)
+	}
 }

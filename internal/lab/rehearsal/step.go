@@ -106,6 +106,7 @@ func (s *Step) many(n int64) bool { return float64(n) > lossMax*float64(s.Arriva
 // Observe adds what the bank has said of itself after the warm-up.
 func (s *Step) Observe(seen Observation, seconds []verdict.Sample, scale *ops.Scale) {
 	s.Observation = seen
+	s.observeCoordinators(seen.Statuses)
 	s.Verdict = prevailing(seen.Statuses)
 	statuses := slices.DeleteFunc(seen.Statuses, func(status ops.Status) bool { return status.Bottleneck == nil })
 	for _, status := range statuses {
@@ -130,7 +131,29 @@ func (s *Step) Observe(seen Observation, seconds []verdict.Sample, scale *ops.Sc
 		}
 	}
 	if s.Nodes == 0 { // with debits alone, the bank counts no node as serving
-		s.Nodes, s.Busy = s.Workers+seen.Coordinators, seen.LeaderBusy
+		s.Nodes = s.Workers + s.Coordinators
+		s.Busy = s.LeaderBusy
+	}
+}
+
+// observeCoordinators takes the load that each coordinator reports, also one that serves no customers.
+func (s *Step) observeCoordinators(statuses []ops.Status) {
+	percent := map[uint32]int{}
+	reports := map[uint32]int{}
+	for _, status := range statuses {
+		if status.Cluster == nil {
+			continue
+		}
+		for _, n := range status.Cluster.Nodes {
+			if n.Role == ops.RoleCoordinator && n.Load != nil {
+				percent[n.Node] += n.Load.Processor
+				reports[n.Node]++
+			}
+		}
+	}
+	s.Coordinators = len(reports)
+	for node, n := range reports {
+		s.LeaderBusy = max(s.LeaderBusy, float64(percent[node])/float64(100*n))
 	}
 }
 

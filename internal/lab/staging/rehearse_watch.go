@@ -3,10 +3,7 @@ package staging
 import (
 	"bytes"
 	"context"
-	"net/http"
 	"os"
-	"strconv"
-	"strings"
 	"time"
 
 	"netbank/bench/machine"
@@ -32,43 +29,27 @@ func (s *sale) watch(ctx context.Context, rate int) (seen rehearsal.Observation)
 		}
 		if err == nil && second >= rehearsal.WarmUp(s.seconds) {
 			if seen.Statuses = append(seen.Statuses, status); first.at.IsZero() {
-				first = s.processorTimes(ctx)
+				first = s.processorTimes()
 			}
 		}
 	}
-	last := s.processorTimes(ctx)
+	last := s.processorTimes()
 	elapsed := max(last.at.Sub(first.at).Seconds(), 1)
-	seen.Coordinators, seen.MachineBusy = len(last.coordinators), (last.machine-first.machine)/elapsed
-	for node, before := range first.coordinators {
-		seen.LeaderBusy = max(seen.LeaderBusy, (last.coordinators[node]-before)/elapsed)
-	}
+	seen.MachineBusy = (last.machine - first.machine) / elapsed
 	return seen
 }
 
-// processorTimes are in seconds for each processor. The bank's status has only the mean of the nodes that serve customers.
+// processorTimes are in seconds for each processor. The bank's status does not count other programs.
 type processorTimes struct {
-	at           time.Time
-	coordinators map[string]float64
-	machine      float64 // only if the whole bank is on it
+	at      time.Time
+	machine float64 // only if the whole bank is on it
 }
 
 // processorTimes leaves out what cannot be read.
-func (s *sale) processorTimes(ctx context.Context) processorTimes {
-	times := processorTimes{at: time.Now(), coordinators: map[string]float64{}}
+func (s *sale) processorTimes() processorTimes {
+	times := processorTimes{at: time.Now()}
 	if stat, err := os.ReadFile("/proc/stat"); err == nil && s.target.local() {
 		times.machine = machine.Busy().Seconds() / float64(max(1, bytes.Count(stat, []byte("\ncpu"))))
-	}
-	for _, port := range s.operators {
-		metrics, _ := port.Send(ctx, http.MethodGet, "/metrics", "", nil)
-		value := func(name string) float64 {
-			_, rest, _ := strings.Cut(string(metrics), "\n"+name+" ")
-			text, _, _ := strings.Cut(rest, "\n")
-			number, _ := strconv.ParseFloat(text, 64)
-			return number
-		}
-		if processors := value("go_sched_gomaxprocs_threads"); processors > 0 {
-			times.coordinators[port.URL] = value("process_cpu_seconds_total") / processors
-		}
 	}
 	return times
 }
