@@ -55,14 +55,14 @@ func TestOperatorsAreWarnedBeforeNewPodsCannotJoin(t *testing.T) {
 	f(true, used, good)
 	s := config.Config{Scaling: config.Scaling{Scale: config.ScaleKubernetes}}
 	if said := joinTokenConditions(&s, new(journal.Membership), now); len(said) != 1 {
-		t.Errorf("it says %q", said)
+		t.Errorf("it says %v", said)
 	}
 	s.JoinByKey = true
 	if said := joinTokenConditions(&s, new(journal.Membership), now); len(said) != 0 {
-		t.Errorf("with --join-by-key it says %q", said)
+		t.Errorf("with --join-by-key it says %v", said)
 	}
 	s.Scale, s.JoinByKey = config.ScaleExec, false // standby machines keep their identity
 	if said := joinTokenConditions(&s, new(journal.Membership), now); len(said) != 0 {
-		t.Errorf("it says %q", said)
+		t.Errorf("it says %v", said)
 	}
 }
