@@ -35,7 +35,7 @@ RACE = -race -tags pebblegozstd,external
 # fewer garbage collections. With -trimpath, a copy of this tree is not compiled again.
 GCFLAGS = '-gcflags=all=-dwarf=false -c=1'
 TESTING = test test-all test-extra unit unit-build smoke race race-build programs system system-1 system-2 browser strict compat
-TESTING += benchmarks installation simulator generated check format lint chaos orders-bugs quick plain long pure histories
+TESTING += benchmarks installation simulator generated check format lint chaos chaos-sick orders-bugs quick plain long pure histories
 $(TESTING): export GOFLAGS := $(filter-out -trimpath $(GCFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath $(GCFLAGS)
 build programs unit unit-build race-build simulator generated format lint: export GOGC ?= 400
 # $(call stage,TARGETS) makes targets at the same time, and prints how long they took.
@@ -89,6 +89,7 @@ test-all: test ## also the race detector, processes, browsers, old releases, lin
 	$(call stage,race)
 	$(call stage,test-extra)
 	$(call stage,chaos) SECONDS=45 SEED=11
+	$(call stage,chaos-sick) SICK=slow-disk@leader,closed-in@follower,closed-log@leader,slow-names@worker,wrong-clock@leader
 
 test-extra: go-version
 	$(call stage,needs build format)
@@ -212,6 +213,9 @@ SEED ?=
 CHAOSFLAGS ?=
 chaos: build ## inflict random faults on a running bank for SECONDS (120), and check its promises: SEED=1 CHAOSFLAGS=...
 	bin/netbank-lab chaos --seconds $(or $(SECONDS),120) $(if $(SEED),--seed $(SEED)) $(CHAOSFLAGS)
+
+chaos-sick: build ## give one node a fault that lasts for SECONDS (25), and check that payments go on: SICK=slow-disk@leader
+	bin/netbank-lab chaos --seconds $(or $(SECONDS),25) --sick $(or $(SICK),all) $(CHAOSFLAGS)
 
 chaos-bugs: go-version ## plant bugs into copies of netbank, and show that chaos finds each: BUGS="ended-session"
 	GO=$(GO) internal/lab/chaos/planted $(BUGS)

@@ -70,6 +70,8 @@ type Config struct {
 	Founders []Founder
 	// Limits bounds the state machine. It must be the same on every node. Zero means journal.DefaultLimits.
 	Limits journal.Limits
+	// SyncDelay simulates a slow disk in tests: it returns how much longer a sync of the log takes now. nil means no delay.
+	SyncDelay func() time.Duration
 	// SegmentBytes is the size of a new file of the log; a start reads the whole last one. Zero means the constant SegmentBytes.
 	SegmentBytes int
 	// DiskSpace returns the free bytes and the size of the disk; nil: the file system is asked.

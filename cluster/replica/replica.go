@@ -103,6 +103,9 @@ func (r *Replica) openParts(hooks testHooks) error {
 	if hooks.wrap != nil {
 		r.disk = hooks.wrap(log)
 	}
+	if r.cfg.SyncDelay != nil {
+		r.disk = delayedLog{r.disk, r.cfg.SyncDelay}
+	}
 	if err := r.openSnapshots(); err != nil {
 		return err
 	}

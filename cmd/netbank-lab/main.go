@@ -161,6 +161,9 @@ type labBank struct {
 	Admission     string  `help:"on, or off to send every confirmation to the core at once." enum:"on,off" default:"on"`
 	DemoFile      string  `help:"File with the customers whose codes the demo phone shows." type:"path"`
 	ClockFile     string  `help:"File with the error of the bank's clock, such as 8s; it can be changed at any time." type:"path"`
+	SyncFile      string  `help:"File with a simulated delay of each sync of the journal's log, such as 700ms; it can be changed at any time." type:"path"`
+	DiskShort     bool    `help:"Pretend that only a twentieth of the disk is free."`
+	NameServer    string  `help:"Address of the name server (UDP) to ask instead of this machine's."`
 	WorkerSignIns float64 `help:"The most passwords that a worker checks per second, to simulate separate machines. 0: no limit."`
 	Sandbox       bool    `help:"Give the sandbox's amounts their special meaning, and accept return addresses on localhost."`
 	WhileLocked   string  `help:"Stop this node when nobody holds the lock on this file any more." type:"path"`
@@ -175,6 +178,15 @@ func (b *labBank) Run() error {
 	}
 	if b.ClockFile != "" {
 		b.Lab.Wall = lab.WrongClock(b.ClockFile)
+	}
+	if b.SyncFile != "" {
+		b.Lab.SyncDelay = lab.DurationIn(b.SyncFile)
+	}
+	if b.DiskShort {
+		b.Lab.DiskSpace = func() (free, size int64, err error) { return 5 << 30, 100 << 30, nil }
+	}
+	if b.NameServer != "" {
+		net.DefaultResolver = chaos.Resolver(b.NameServer)
 	}
 	if b.PasswordHash == "cheap" {
 		b.Lab.Params, b.Lab.AllowCheapHash = session.Cheap, true

@@ -119,6 +119,7 @@ type nodeProgram struct {
 	config.Config
 	PasswordHash string `enum:"cheap" required:""`
 	ClockFile    string
+	SyncFile     string
 	DiskFile     string // has the free megabytes of a disk of 100,000; without it, half is free
 }
 
@@ -133,6 +134,9 @@ func (n *nodeProgram) Run(ctx context.Context, network sockets, logger *slog.Log
 		return free << 20, 100_000 << 20, err
 	}
 	n.Lab.Archived = func(node archive.Node) archive.Node { return killable{node, network.alive} }
+	if n.SyncFile != "" {
+		n.Lab.SyncDelay = lab.DurationIn(n.SyncFile)
+	}
 	if n.ClockFile != "" {
 		n.Lab.Wall = lab.WrongClock(n.ClockFile)
 	}

@@ -9,15 +9,18 @@ import (
 // WrongClock returns a clock that is wrong by the duration in a file, such as 8s or -8s. The file is read at each call;
 // without it the clock is right.
 func WrongClock(file string) func() time.Time {
+	off := DurationIn(file)
 	return func() time.Time {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return time.Now()
-		}
-		off, err := time.ParseDuration(strings.TrimSpace(string(text)))
-		if err != nil {
-			return time.Now()
-		}
-		return time.Now().Add(off)
+		by := off()
+		return time.Now().Add(by)
+	}
+}
+
+// DurationIn returns a function that reads a duration from a file; 0: there is none.
+func DurationIn(file string) func() time.Duration {
+	return func() time.Duration {
+		text, _ := os.ReadFile(file)
+		d, _ := time.ParseDuration(strings.TrimSpace(string(text)))
+		return d
 	}
 }

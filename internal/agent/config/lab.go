@@ -32,6 +32,8 @@ type Lab struct {
 	Network peer.Network
 	// Archived, if set, wraps the node whose log is archived.
 	Archived func(archive.Node) archive.Node
+	// SyncDelay is replica.Config.SyncDelay.
+	SyncDelay func() time.Duration
 	// SegmentBytes is replica.Config.SegmentBytes.
 	SegmentBytes int
 	// DiskSpace is replica.Config.DiskSpace.

@@ -64,6 +64,11 @@
 // are down, with another one in their place that has to join. A worker that is cut off is looked at meanwhile
 // (cutoff.go): it must show what it has shown, marked as last seen, not call itself ready, and grant nothing.
 //
+// # Faults that last
+//
+// --sick checks OneSickNodeClosesNothing instead (sick.go). Each case gets a new bank and one fault, which stays while payments
+// go to the nodes that say they are ready. CONTRIBUTING.md lists the cases, and when they fail.
+//
 // # Planted bugs
 //
 // testdata/planted holds bugs as patches. The script planted builds a copy of netbank with each and shows that a run

@@ -27,12 +27,16 @@ type links struct {
 	lock    sync.Mutex
 	changed *sync.Cond
 	stopped map[[2]int]int        // how many faults stop the direction from, to
+	blocked func(route) bool      // selects connections that carry nothing either way; nil: none
 	late    map[int]time.Duration // bytes from and to a node
 	over    bool
 	conns   map[net.Conn]bool
 	ports   []net.Listener
 	going   sync.WaitGroup
 }
+
+// route is the two nodes of a connection.
+type route struct{ opener, listener int }
 
 func newLinks(who func(client, server net.Addr) int, apart []time.Duration) *links {
 	l := &links{who: who, apart: apart, stopped: make(map[[2]int]int), late: make(map[int]time.Duration), conns: make(map[net.Conn]bool)}
@@ -89,7 +93,8 @@ func (l *links) drop(c net.Conn) {
 
 func (l *links) carry(in net.Conn, from, to int, dial func() (net.Conn, error)) {
 	defer l.drop(in)
-	if !l.may(from, to) {
+	via := route{opener: from, listener: to}
+	if !l.may(via, from, to) {
 		return
 	}
 	out, err := dial()
@@ -98,8 +103,8 @@ func (l *links) carry(in net.Conn, from, to int, dial func() (net.Conn, error)) 
 	}
 	defer l.drop(out)
 	var both sync.WaitGroup
-	both.Go(func() { l.pump(out, in, from, to) })
-	both.Go(func() { l.pump(in, out, to, from) })
+	both.Go(func() { l.pump(out, in, via, from, to) })
+	both.Go(func() { l.pump(in, out, via, to, from) })
 	both.Wait()
 }
 
@@ -110,7 +115,7 @@ type chunk struct {
 }
 
 // pump forwards one direction of a connection.
-func (l *links) pump(dst, src net.Conn, from, to int) {
+func (l *links) pump(dst, src net.Conn, via route, from, to int) {
 	ahead := make(chan chunk, chunksAhead)
 	l.going.Go(func() {
 		defer close(ahead)
@@ -129,14 +134,14 @@ func (l *links) pump(dst, src net.Conn, from, to int) {
 		if wait := l.delay(from, to); wait > 0 {
 			time.Sleep(time.Until(c.at.Add(wait)))
 		}
-		if !l.may(from, to) {
+		if !l.may(via, from, to) {
 			break
 		}
 		if _, err := dst.Write(c.bytes); err != nil {
 			break
 		}
 	}
-	l.may(from, to) // the end waits as well
+	l.may(via, from, to) // the end waits as well
 	if half, ok := dst.(*net.TCPConn); ok {
 		_ = half.CloseWrite()
 	}
@@ -149,13 +154,25 @@ func (l *links) pump(dst, src net.Conn, from, to int) {
 }
 
 // may waits until bytes may pass from one node to another. It returns false when the run is over.
-func (l *links) may(from, to int) bool {
+func (l *links) may(via route, from, to int) bool {
 	l.lock.Lock()
 	defer l.lock.Unlock()
-	for l.stopped[[2]int{from, to}] > 0 && !l.over {
+	for !l.over {
+		blocked := l.blocked != nil && l.blocked(via)
+		if !blocked && l.stopped[[2]int{from, to}] == 0 {
+			return true
+		}
 		l.changed.Wait()
 	}
-	return !l.over
+	return false
+}
+
+// block silences present and future connections by who has opened them, as a firewall does. It replaces the rule before.
+func (l *links) block(rule func(route) bool) {
+	l.lock.Lock()
+	defer l.lock.Unlock()
+	l.blocked = rule
+	l.changed.Broadcast()
 }
 
 func (l *links) delay(from, to int) time.Duration {
@@ -196,6 +213,7 @@ func (l *links) heal() {
 	defer l.lock.Unlock()
 	clear(l.stopped)
 	clear(l.late)
+	l.blocked = nil
 	l.changed.Broadcast()
 }
 

@@ -92,6 +92,15 @@ func TestLinksCarryStopAndDelayEachDirectionOnItsOwn(t *testing.T) {
 			t.Errorf("%d bytes of 2", n)
 		}
 	}
+	l.block(func(r route) bool { return r.listener == 2 })
+	say()
+	select {
+	case <-arrived:
+		t.Fatal("a byte came through a closed port")
+	case <-time.After(50 * time.Millisecond):
+	}
+	l.block(func(r route) bool { return r.listener == 1 }) // answers to node 1 still arrive
+	hear()
 	l.slow(2, 30*time.Millisecond)
 	began := time.Now()
 	say()

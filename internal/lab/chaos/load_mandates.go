@@ -75,13 +75,17 @@ func (e *visit) useMandate() {
 	e.readMandate()
 }
 
-func (e *visit) createMandate(activation bool) bool {
-	e.limit = cmp.Or(e.limit, mandateLimit)
-	terms := &flow.Terms{
+func mandateTerms(limit int64, activation bool) *flow.Terms {
+	return &flow.Terms{
 		CreditorAccount: shopAccount, CreditorName: shopName, ValidTo: time.Now().AddDate(0, 1, 0).Format(time.DateOnly), Currency: "CNY",
 		DebitMax: decimal(debitMax), Activation: activation,
-		Limits: []flow.Limit{{Period: "day", Amount: decimal(e.limit)}, {Period: "week", Alignment: "consent", Amount: decimal(e.limit)}},
+		Limits: []flow.Limit{{Period: "day", Amount: decimal(limit)}, {Period: "week", Alignment: "consent", Amount: decimal(limit)}},
 	}
+}
+
+func (e *visit) createMandate(activation bool) bool {
+	e.limit = cmp.Or(e.limit, mandateLimit)
+	terms := mandateTerms(e.limit, activation)
 	for range patience {
 		via := e.anyEndpoint()
 		m, err := e.load.endpoints[via].partner.CreateMandate(terms, e.key)

@@ -6,6 +6,7 @@ import "time"
 const (
 	byLinks      = "links"      // of this process, on the loopback: no rights are needed
 	byNamespaces = "namespaces" // of the kernel: packets are lost for real
+	direct       = "direct"     // nothing in between, so that a busy load delays no heartbeat
 )
 
 // network carries the bytes between nodes, and can be disturbed.
@@ -42,6 +43,9 @@ func (r *rig) lay(c *Command, take func() string) (peers, founders []string, err
 	}
 	all := newLinks(r.opener, c.Apart)
 	r.net = all
+	if c.Network == direct {
+		return peers, peers, nil
+	}
 	for i := range peers {
 		if err := all.open(founders[i], i+1, peers[i]); err != nil {
 			return nil, nil, err

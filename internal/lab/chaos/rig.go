@@ -37,6 +37,7 @@ type rig struct {
 	dir     string
 	program string // a copy of netbank-lab with a planted bug; empty: this program
 	dev     lab.Dev
+	flags   []string // of every node, besides those of dev
 	cluster harness.Cluster
 	core    *node
 	nodes   []*node     // in the cluster's order: the coordinators, then the workers
@@ -90,6 +91,14 @@ func newRig(c *Command) (_ *rig, err error) {
 		CoreModel: c.CoreModel, CoreSeats: 32, Customers: customers, PasswordHash: "cheap", TOTPMax: lab.TOTPMaxForLoads,
 		CoreLimit: coreLimit, NoPhone: true, // the demo phone would hold every customer in each node's memory
 	}
+	r.flags = []string{"--snapshot-bytes", "1048576"}
+	if len(c.Sick) > 0 { // the settings of `netbank init`
+		r.flags = nil
+		r.dev.CoreLimit = 0
+		r.dev.CoreSeatsAuto = true
+		r.dev.HoldPayments = true
+		r.dev.Archive = r.archiveDir()
+	}
 	r.suspectAddr = take()
 	r.core = r.newNode("core", r.dev.CoreArgs())
 	r.core.ready = "http://" + r.dev.CoreAdmin + "/status"
@@ -135,7 +144,7 @@ func (r *rig) devAt(m *harness.Node) *lab.Dev {
 // add prepares a node of the bank.
 func (r *rig) add(m *harness.Node, flags []string) (err error) {
 	d, clock := r.devAt(m), m.Dir+".clock"
-	n := r.newNode(m.Name, slices.Concat(d.NodeArgs(m), flags, []string{"--clock-file", clock, "--snapshot-bytes", "1048576"}))
+	n := r.newNode(m.Name, slices.Concat(d.NodeArgs(m), flags, r.flags, []string{"--clock-file", clock}))
 	n.member, n.number, n.ready, n.clock = m, len(r.nodes)+1, m.ReadyURL(), clock
 	r.nodes, r.cluster.Nodes = append(r.nodes, n), append(r.cluster.Nodes, m)
 	if _, err := d.WriteDemo(); err != nil {
@@ -313,11 +322,14 @@ func (n *node) signal(s syscall.Signal) {
 }
 
 // putClock sets the error of a node's clock.
-func (n *node) putClock(off time.Duration) error {
-	if err := os.WriteFile(n.clock+".new", []byte(off.String()), 0o600); err != nil {
+func (n *node) putClock(off time.Duration) error { return putDuration(n.clock, off) }
+
+// putDuration replaces a file that a node may be reading.
+func putDuration(file string, d time.Duration) error {
+	if err := os.WriteFile(file+".new", []byte(d.String()), 0o600); err != nil {
 		return fmt.Errorf("chaos: %w", err)
 	}
-	return os.Rename(n.clock+".new", n.clock)
+	return os.Rename(file+".new", file)
 }
 
 // coreAdmin makes a request to the core's admin port.

@@ -31,6 +31,7 @@ type Command struct {
 	CoreModel string          `help:"How the core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY." default:"fixed:10ms"`
 	Rush      time.Duration   `help:"How long each rush lasts, in which confirmations queue for a slow core. They come 8 s apart. 0: none." default:"12s"`
 	Faults    string          `help:"Only these faults, separated by commas, or none. Default: all that this machine allows."`
+	Sick      []string        `help:"Instead of random faults, give a new bank one fault that lasts for --seconds (25 or more), for each case: FAULT[=TIME]@leader, @follower or @worker, or all. Faults: slow-disk, closed-in, closed-out, blocked-log, closed-log, slow-names, silent-names, wrong-clock. Controls, without @: slow-disks, rush." placeholder:"CASE"`
 	DataDir   string          `help:"Directory for all data; it must be new or empty. Default: a temporary directory, deleted if no error was found." type:"path"`
 	Program   string          `help:"netbank-lab program to test. Default: this one." type:"existingfile"`
 	Check     string          `help:"Run nothing; check the history in this file." type:"existingfile" placeholder:"FILE"`
@@ -75,6 +76,10 @@ func (c *Command) Run() error {
 	if err != nil {
 		return exit.Usage("%w", err)
 	}
+	cases, err := c.sickCases()
+	if err != nil {
+		return exit.Usage("%w", err)
+	}
 	if c.Seed == 0 {
 		c.Seed = rand.Uint64()>>1 | 1
 	}
@@ -95,10 +100,14 @@ func (c *Command) Run() error {
 	} else if err := os.MkdirAll(c.DataDir, 0o700); err != nil {
 		return &exit.Error{Code: exit.CodeDirectory, Err: err}
 	}
-	say("seed %d: `make chaos SEED=%d SECONDS=%d CHAOSFLAGS='--nodes=%d --workers=%d --network=%s'` makes the same plan again", c.Seed, c.Seed, c.Seconds, c.Nodes, c.Workers, c.Network)
 	ctx, cancel := harness.Interruptible()
 	defer cancel()
-	err = c.run(ctx, shape)
+	if len(cases) > 0 {
+		err = c.runSick(ctx, cases)
+	} else {
+		say("seed %d: `make chaos SEED=%d SECONDS=%d CHAOSFLAGS='--nodes=%d --workers=%d --network=%s'` makes the same plan again", c.Seed, c.Seed, c.Seconds, c.Nodes, c.Workers, c.Network)
+		err = c.run(ctx, shape)
+	}
 	if err == nil && made {
 		return os.RemoveAll(c.DataDir)
 	}

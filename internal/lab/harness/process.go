@@ -23,6 +23,7 @@ type Command struct {
 	Args    []string
 	Env     []string     // the whole environment; nil: that of this process
 	Log     string       // file to which the output is appended
+	Output  *os.File     // takes the output instead of Log, unless it is nil
 	Enter   func() error // moves the calling thread to the program's namespace; nil: it has none
 }
 
@@ -49,7 +50,10 @@ func Start(c Command) (*Process, error) {
 	}
 	defer log.Close()
 	p := &Process{Command: c, Done: make(chan struct{}), cmd: exec.Command(cmp.Or(c.Program, self), c.Args...)}
-	p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr, p.cmd.SysProcAttr = c.Env, log, log, ChildAttributes()
+	p.cmd.Env = c.Env
+	p.cmd.Stdout = cmp.Or(c.Output, log)
+	p.cmd.Stderr = p.cmd.Stdout
+	p.cmd.SysProcAttr = ChildAttributes()
 	started := make(chan error)
 	go func() {
 		// The kernel sends Pdeathsig when the thread that started the child ends, so this goroutine keeps its thread.
