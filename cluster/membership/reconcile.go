@@ -11,6 +11,7 @@ import (
 	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/replica"
+	"netbank/internal/dialer"
 )
 
 // Intervals and timeouts of the loops.
@@ -29,6 +30,9 @@ const (
 func (mb *Member) Run(ctx context.Context, local func(*cluster.Status) LocalStatus) {
 	var all sync.WaitGroup
 	all.Go(func() { mb.publishReports(ctx, local) })
+	if mb.config.Network == nil {
+		all.Go(func() { periodic.Run(ctx.Done(), dialer.RefreshEvery, mb.refreshNames) })
+	}
 	if mb.Worker() {
 		all.Go(func() { mb.watchLeader(ctx) })
 	} else {
@@ -51,6 +55,13 @@ func (mb *Member) Run(ctx context.Context, local func(*cluster.Status) LocalStat
 		}, mb.store)
 	})
 	all.Wait()
+}
+
+// refreshNames looks up all coordinators, so that the next leader is found although the name servers are silent by then.
+func (mb *Member) refreshNames() {
+	for _, m := range mb.members.Load().coordinators(0) {
+		dialer.Default.Refresh(dialer.Host(m.Addr))
+	}
 }
 
 // publishReports keeps this node's status report up to date.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/internal/dialer"
 )
 
 // Dial connects to a node for any protocol but ALPNJoin. It returns a connection only if the other side
@@ -116,7 +117,7 @@ func (tcp) Listen(addr string) (net.Listener, error) {
 }
 
 func (tcp) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
-	return (&net.Dialer{KeepAliveConfig: keepAlive}).DialContext(ctx, network, addr)
+	return (&dialer.Dialer{Net: net.Dialer{KeepAliveConfig: keepAlive}}).DialContext(ctx, network, addr)
 }
 
 // connect establishes the TCP connection and completes the TLS handshake, both within ctx.

@@ -95,7 +95,8 @@ type Config struct {
 	Memory int64
 	// OnFatal is called once, when the node cannot continue because the disk failed or hung, or because an entry cannot
 	// be applied. It must end the process. If it returns, the goroutine that met the failure is blocked until Close, so
-	// that nothing continues as if the write had succeeded. nil means to log the error and call os.Exit.
+	// that nothing continues as if the write had succeeded. nil means to log the error, call the method Drain of the
+	// Logger's handler if it has one, and call os.Exit.
 	OnFatal func(error)
 	// Transport carries Raft's messages between the nodes. It must also implement raft.WithPreVote. Close closes it.
 	// nil means none, for a cluster of one node.
@@ -160,6 +161,9 @@ func (c Config) withDefaults() (Config, error) {
 		logger := c.Logger
 		c.OnFatal = func(err error) {
 			logger.Error("this node cannot go on and stops", "error", err)
+			if queue, ok := logger.Handler().(interface{ Drain() }); ok {
+				queue.Drain()
+			}
 			os.Exit(exitCode(err))
 		}
 	}

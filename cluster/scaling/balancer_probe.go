@@ -12,6 +12,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/internal/periodic"
+	"netbank/internal/dialer"
 )
 
 // Settings with which the leader tests whether balancers send customers to new workers.
@@ -60,7 +61,7 @@ func ProbeBalancers(ctx context.Context, node *cluster.Node, unused func() (name
 // report themselves whether they serve. So the bank's certificate need not be trusted on this machine.
 func newProbeClient() *http.Client {
 	return &http.Client{
-		Timeout: probeTimeout, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}},
+		Timeout: probeTimeout, Transport: &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"netbank/cluster/phrase"
+	"netbank/internal/dialer"
 )
 
 // Bounds of the Kubernetes provider.
@@ -131,7 +132,7 @@ func NewKubernetes(c KubernetesConfig) (*Kubernetes, error) {
 			// Following a redirect would send the token to another server.
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 			Transport: &http.Transport{
-				DialContext:         (&net.Dialer{Timeout: kubernetesDialTimeout}).DialContext,
+				DialContext:         (&dialer.Dialer{Net: net.Dialer{Timeout: kubernetesDialTimeout}}).DialContext,
 				TLSClientConfig:     &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12},
 				TLSHandshakeTimeout: kubernetesDialTimeout, MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute,
 			},

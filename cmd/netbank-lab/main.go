@@ -213,7 +213,7 @@ func (b *labBank) Run() error {
 			again = append(again, flag+"="+file)
 		}
 	}
-	return cli.RunNode(b.Config, cli.Logger(b.Verbose), again...)
+	return cli.RunNode(b.Config, b.Verbose, again...)
 }
 
 // labDerive is agent.Derive with an option that only the lab allows.

@@ -12,6 +12,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"netbank/internal/dialer"
 )
 
 // response is what came back for one request.
@@ -42,7 +44,7 @@ func (c *Client) dial(ctx context.Context) (*conn, error) {
 	defer cancel()
 	defer context.AfterFunc(c.ctx, cancel)()
 	port := cmp.Or(c.url.Port(), c.url.Scheme) // the resolver knows both schemes as services
-	socket, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(c.url.Hostname(), port))
+	socket, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(c.url.Hostname(), port))
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	coreadapter "netbank/core-adapter"
+	"netbank/internal/dialer"
 )
 
 // Bounds of OAuth access tokens.
@@ -184,7 +185,7 @@ func (c *Client) keepToken() {
 // fetchToken asks for an access token. Its errors quote no free text of the endpoint's, which may repeat the secret.
 func (c *Client) fetchToken(secret string) (*oauth2.Token, error) {
 	o := c.cfg.OAuth
-	transport := &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: headerMax}
+	transport := &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true, MaxResponseHeaderBytes: headerMax}
 	if o.TLS != nil {
 		transport.TLSClientConfig = o.TLS()
 	}
@@ -192,6 +193,7 @@ func (c *Client) fetchToken(secret string) (*oauth2.Token, error) {
 	ctx, cancel := context.WithTimeout(context.WithValue(c.ctx, oauth2.HTTPClient, client), tokenTimeout)
 	defer cancel()
 	token, err := (&clientcredentials.Config{ClientID: o.ClientID, ClientSecret: secret, TokenURL: o.TokenURL, Scopes: o.Scopes}).Token(ctx)
+	err = dialer.Default.Explain(o.TokenURL, err)
 	refused, network := new(oauth2.RetrieveError), new(net.OpError)
 	switch {
 	case errors.As(err, &refused):
@@ -202,7 +204,7 @@ func (c *Client) fetchToken(secret string) (*oauth2.Token, error) {
 		}
 		return nil, fmt.Errorf("--core-oauth-url answered with HTTP status %d (%s); check the client ID, the secret and the scope",
 			refused.Response.StatusCode, code)
-	case err != nil && ctx.Err() != nil:
+	case err != nil && ctx.Err() != nil && !dialer.LookupFailed(err):
 		return nil, fmt.Errorf("--core-oauth-url did not answer within %v", tokenTimeout)
 	case errors.As(err, &network):
 		return nil, fmt.Errorf("--core-oauth-url cannot be reached: %w", network)

@@ -13,6 +13,7 @@ import (
 
 	coreadapter "netbank/core-adapter"
 	"netbank/core-adapter/dialect"
+	"netbank/internal/dialer"
 )
 
 // Bounds of a link, and defaults for Config.
@@ -195,7 +196,7 @@ func (c *Config) dialTCP(ctx context.Context) (net.Conn, error) {
 	d := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{
 		Enable: true, Idle: probeAfter, Interval: probeEvery, Count: int((silenceTimeout - probeAfter) / probeEvery),
 	}}
-	nc, err := d.DialContext(ctx, "tcp", c.Addr)
+	nc, err := (&dialer.Dialer{Net: d}).DialContext(ctx, "tcp", c.Addr)
 	if err != nil {
 		return nil, err
 	}

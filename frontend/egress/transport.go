@@ -10,6 +10,8 @@ import (
 	"net/netip"
 	"net/url"
 	"syscall"
+
+	"netbank/internal/dialer"
 )
 
 // ErrAddress means that a host is, or resolves to, an address to which the request may not go.
@@ -19,12 +21,20 @@ var ErrAddress = errors.New("egress: the address leads to a place that is not al
 type Transport struct {
 	plain, secure, tunnel *http.Transport
 	proxy                 *Proxy
+	resolver              *dialer.Resolver
 }
 
 // NewTransport returns a transport with the settings of template, whose TLSHandshakeTimeout also bounds a dial. HTTPS goes
 // only to the addresses that are allowed, or to any if that is nil. proxy may be nil.
 func NewTransport(template *http.Transport, allowed func(netip.Addr) bool, proxy *Proxy) *Transport {
-	t := &Transport{plain: dialing(template, netip.Addr.IsLoopback), secure: dialing(template, allowed), tunnel: dialing(template, nil), proxy: proxy}
+	t := &Transport{proxy: proxy, resolver: dialer.Default}
+	if allowed != nil {
+		// Others choose these names, which must neither displace the bank's own nor raise a warning about its name servers.
+		t.resolver = new(dialer.Resolver)
+	}
+	t.plain = dialing(template, t.resolver, netip.Addr.IsLoopback)
+	t.secure = dialing(template, t.resolver, allowed)
+	t.tunnel = dialing(template, t.resolver, nil)
 	if proxy == nil {
 		return t
 	}
@@ -45,10 +55,10 @@ func NewTransport(template *http.Transport, allowed func(netip.Addr) bool, proxy
 }
 
 // dialing returns a copy of template that checks each address just before it connects, whatever a name resolves to.
-func dialing(template *http.Transport, allowed func(netip.Addr) bool) *http.Transport {
-	dialer := &net.Dialer{Timeout: template.TLSHandshakeTimeout}
+func dialing(template *http.Transport, resolver *dialer.Resolver, allowed func(netip.Addr) bool) *http.Transport {
+	d := &dialer.Dialer{Net: net.Dialer{Timeout: template.TLSHandshakeTimeout}, Resolver: resolver}
 	if allowed != nil {
-		dialer.Control = func(_, address string, _ syscall.RawConn) error {
+		d.Net.Control = func(_, address string, _ syscall.RawConn) error {
 			if to, err := netip.ParseAddrPort(address); err != nil || !allowed(to.Addr().Unmap()) {
 				return ErrAddress
 			}
@@ -56,21 +66,28 @@ func dialing(template *http.Transport, allowed func(netip.Addr) bool) *http.Tran
 		}
 	}
 	t := template.Clone()
-	t.DialContext = dialer.DialContext
+	t.DialContext = d.DialContext
 	return t
 }
 
 // RoundTrip implements http.RoundTripper.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	via := t.secure
+	dialled := r.URL
 	switch {
 	case r.URL.Scheme == "http":
-		return t.plain.RoundTrip(r)
+		via = t.plain
 	case r.URL.Scheme != "https":
 		return nil, fmt.Errorf("%w: %s", ErrAddress, r.URL.Scheme)
 	case t.proxy != nil && t.proxy.serves(r.URL):
-		return t.tunnel.RoundTrip(r)
+		via = t.tunnel
+		dialled = t.proxy.address
 	}
-	return t.secure.RoundTrip(r)
+	answer, err := via.RoundTrip(r)
+	if err != nil {
+		return nil, t.resolver.Explain(dialled.String(), err)
+	}
+	return answer, nil
 }
 
 // CloseIdleConnections closes unused connections.

@@ -2,6 +2,7 @@ package message
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -248,6 +249,7 @@ func TestGatewayThatDoesNotAnswer_TheLogSaysWhyAndQuotesNothing(t *testing.T) {
 	}
 	f(&tls.CertificateVerificationError{Err: x509.CertificateInvalidError{Reason: x509.Expired}}, "certificate has expired")
 	f(&net.OpError{Op: "dial", Net: "tcp", Err: errors.New("connection refused")}, "connection refused")
+	f(&net.OpError{Op: "dial", Err: &net.DNSError{Err: "silent name server", UnwrapErr: context.DeadlineExceeded}}, "name server")
 	f(fmt.Errorf("malformed HTTP response %q", message.Text), "no proper answer")
 }
 

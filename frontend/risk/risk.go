@@ -22,6 +22,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/egress"
+	"netbank/internal/dialer"
 )
 
 // Limits of the check.
@@ -197,7 +198,7 @@ func (e *Engine) post(q *Question) ([]byte, error) {
 		body, err = io.ReadAll(io.LimitReader(answer.Body, answerBytesMax))
 	}
 	switch {
-	case err != nil && ctx.Err() != nil:
+	case err != nil && ctx.Err() != nil && !dialer.LookupFailed(err):
 		return nil, fmt.Errorf("%w: no answer within %v", errAway, e.config.Timeout)
 	case err != nil:
 		return nil, fmt.Errorf("%w: %s", errAway, egress.Failure(err))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 
 	"netbank/cluster/peer"
 	"netbank/internal/agent/config"
+	"netbank/internal/dialer"
 )
 
 // lookupWait is how long a check waits for the name service.
@@ -107,29 +107,13 @@ func listenerOf(at *net.TCPAddr) (pid int, program string) {
 
 // checkNames looks up the hosts to which the node, or its peers, connect. A node starts without them, and keeps trying.
 func (k *checker) checkNames(ctx context.Context) {
-	c := &k.config
-	hostOf := func(address string) string {
-		if u, err := url.Parse(address); err == nil && u.Host != "" {
-			return u.Hostname()
-		}
-		host, _, _ := net.SplitHostPort(address)
-		return host
-	}
-	all := [][2]string{
-		{"--core-oauth-url", c.CoreOAuthURL}, {"--peer-advertise", c.PeerAdvertise}, {"--message-gateway", c.MessageGateway}, {"--risk-url", c.RiskURL},
-	}
-	for _, one := range c.Each() {
-		all = append(all, [2]string{c.AddressFlag(), one.CoreAddress()})
-	}
-	for _, addr := range c.Join {
-		all = append(all, [2]string{"--join", addr})
-	}
+	all := addressFlags(&k.config)
 	ctx, cancel := context.WithTimeout(ctx, lookupWait)
 	defer cancel()
 	errs := make([]error, len(all))
 	var lookups sync.WaitGroup
 	for i, one := range all {
-		if host := hostOf(one[1]); host != "" {
+		if host := dialer.Host(one[1]); host != "" {
 			lookups.Go(func() { _, errs[i] = net.DefaultResolver.LookupHost(ctx, host) })
 		}
 	}
@@ -139,4 +123,18 @@ func (k *checker) checkNames(ctx context.Context) {
 			k.add(SeverityWarning, "%s: %v; check the name, and this machine's name service", all[i][0], err)
 		}
 	}
+}
+
+// addressFlags returns the flags that name a host to be dialled, each with its address.
+func addressFlags(c *config.Config) [][2]string {
+	all := [][2]string{
+		{"--core-oauth-url", c.CoreOAuthURL}, {"--peer-advertise", c.PeerAdvertise}, {"--message-gateway", c.MessageGateway}, {"--risk-url", c.RiskURL},
+	}
+	for _, one := range c.Each() {
+		all = append(all, [2]string{c.AddressFlag(), one.CoreAddress()})
+	}
+	for _, addr := range c.Join {
+		all = append(all, [2]string{"--join", addr})
+	}
+	return all
 }

@@ -20,6 +20,7 @@ import (
 	"netbank/internal/agent"
 	"netbank/internal/agent/config"
 	"netbank/internal/exit"
+	"netbank/internal/logqueue"
 )
 
 // Exit codes in addition to those of package agent.
@@ -45,22 +46,46 @@ func Code(err error) int {
 
 // Exit prints an error as one line and returns its exit code.
 func Exit(program string, err error, w io.Writer) int {
-	if err != nil {
+	if err == nil {
+		return ExitOK
+	}
+	var late <-chan time.Time
+	if node, ok := errors.AsType[*nodeError](err); ok {
+		late = time.After(time.Until(node.exitBy))
+	}
+	written := make(chan struct{})
+	go func() {
+		defer close(written)
 		fmt.Fprintf(w, "%s: %v\n", program, err)
+	}()
+	select {
+	case <-written:
+	case <-late:
 	}
 	return Code(err)
 }
+
+// nodeError has ended a node, whose exit must not wait for a blocked log.
+type nodeError struct {
+	error
+	exitBy time.Time
+}
+
+func (e *nodeError) Unwrap() error { return e.error }
 
 // Quoted quotes a word for a POSIX shell.
 func Quoted(word string) string { return shell.Quoted(word) }
 
 // Logger logs JSON lines to standard error.
 func Logger(verbose bool) *slog.Logger {
-	level := slog.LevelInfo
+	return slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: logLevel(verbose)}))
+}
+
+func logLevel(verbose bool) slog.Level {
 	if verbose {
-		level = slog.LevelDebug
+		return slog.LevelDebug
 	}
-	return slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
+	return slog.LevelInfo
 }
 
 // derive is the hidden command of both programs that runs agent.Derive.
@@ -78,7 +103,21 @@ func CheckZone() error {
 
 // RunNode runs a node until it is interrupted or terminated. Other processes of the same program hash passwords and
 // serve as workers; again is the command that starts a worker.
-func RunNode(c config.Config, logger *slog.Logger, again ...string) error {
+func RunNode(c config.Config, verbose bool, again ...string) error {
+	// Not signal.Ignore, which the operators' scripts would inherit.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGHUP)
+	c.Log = logqueue.New(os.Stderr, logLevel(verbose))
+	slog.SetDefault(c.Log.Logger()) // also for libraries that use package log, such as net/http
+	err := runNode(c, c.Log.Logger(), again)
+	exitBy := time.Now().Add(logqueue.DrainTimeout)
+	c.Log.Drain()
+	if err != nil {
+		return &nodeError{err, exitBy}
+	}
+	return nil
+}
+
+func runNode(c config.Config, logger *slog.Logger, again []string) error {
 	if err := CheckZone(); err != nil {
 		return err
 	}
@@ -88,7 +127,7 @@ func RunNode(c config.Config, logger *slog.Logger, again ...string) error {
 	}
 	c.Deriving = func() *exec.Cmd {
 		cmd := exec.Command(self, derive)
-		cmd.Stderr = os.Stderr
+		cmd.Stderr = c.Log
 		return cmd
 	}
 	c.Version, c.Again = Version(), again

@@ -23,6 +23,7 @@ import (
 	"netbank/frontend/ops"
 	"netbank/internal/agent/config"
 	"netbank/internal/cli"
+	"netbank/internal/dialer"
 	"netbank/internal/exit"
 )
 
@@ -94,16 +95,20 @@ func (o *operator) client(address string) (*http.Client, *url.URL, error) {
 	}
 	// A redirect would send the token to another host.
 	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	dial := o.dial
+	if dial == nil {
+		dial = dialer.DialContext
+	}
 	switch base.Scheme {
 	case "http":
 		if !onLoopback(base.String()) {
 			return nil, nil, usage("--operator is %s: http would send the token unencrypted; use https with --operator-ca, --operator-cert and --operator-key, or an SSH tunnel to loopback", address)
 		}
-		client.Transport = &http.Transport{DialContext: o.dial}
+		client.Transport = &http.Transport{DialContext: dial}
 		return client, base, nil
 	case "https":
 		config, err := o.tls()
-		client.Transport = &http.Transport{DialContext: o.dial, TLSClientConfig: config}
+		client.Transport = &http.Transport{DialContext: dial, TLSClientConfig: config}
 		return client, base, err
 	}
 	return nil, nil, usage("--operator is %.200q; it must begin with http:// or https://", address)
@@ -172,8 +177,13 @@ func (o *operator) authorize(req *http.Request) error {
 
 // connectionError says why a node has not answered, and what to do.
 func connectionError(err error) error {
+	if request, ok := errors.AsType[*url.Error](err); ok {
+		err = dialer.Default.Explain(request.URL, err)
+	}
 	var untrusted *tls.CertificateVerificationError
 	switch {
+	case dialer.LookupFailed(err):
+		return &exit.Error{Code: exitUnreachable, Err: fmt.Errorf("the node's name cannot be looked up; check --operator and this machine's name servers: %w", err)}
 	case errors.As(err, &untrusted):
 		return &exit.Error{Code: exitDenied, Err: fmt.Errorf("%s: %w", whyUntrusted(err), err)}
 	case strings.Contains(err.Error(), "remote error: tls:"):

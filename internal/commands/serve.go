@@ -77,7 +77,7 @@ func showOnly(ctx *kong.Context, flags ...string) {
 // Run runs a node until it is told to stop.
 func (s *serve) Run() error {
 	n := &s.Node
-	return n.Explain(cli.RunNode(n.Config, cli.Logger(n.Verbose), "serve", fmt.Sprintf("--verbose=%v", n.Verbose)))
+	return n.Explain(cli.RunNode(n.Config, n.Verbose, "serve", fmt.Sprintf("--verbose=%v", n.Verbose)))
 }
 
 type keygen struct {

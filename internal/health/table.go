@@ -38,6 +38,8 @@ var table = []Row{
 	row("snapshot-failing", Warning, Node, "advice.snapshot"),
 	row("load-shedding", Warning, Node, "node.shedding"),
 	row("processors-contended", Warning, Node, "node.contention"),
+	row("log-lines-dropped", Warning, Node, "node.log-dropped"),
+	row("name-server-slow", Warning, Node, "node.name-server"),
 
 	// Its settings.
 	row("settings-differ", Warning, Node, "node.config-drift"),

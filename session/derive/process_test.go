@@ -128,7 +128,7 @@ func TestProcessThatCannotBeStartedIsAnError(t *testing.T) {
 
 func sendStopSignals(t *testing.T, pid int) {
 	t.Helper()
-	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
+	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP} {
 		if err := syscall.Kill(pid, s); err != nil {
 			t.Fatal(err)
 		}

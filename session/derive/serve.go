@@ -29,7 +29,7 @@ func ServeAtSamePriority(in io.Reader, out io.Writer) error {
 	return serve(in, out)
 }
 
-func ignoreSignals() { signal.Ignore(os.Interrupt, syscall.SIGTERM) }
+func ignoreSignals() { signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) }
 
 func serve(in io.Reader, out io.Writer) error {
 	useHugePages()

@@ -102,6 +102,8 @@ var limitSources = map[string]string{
 	"standby workers of `netbank init`":                  "internal/setup standbysMax",
 	"workers that join by key":                           "cluster/membership keyJoinNodesMax keyJoinNodesMax",
 	"how long a worker may be down":                      "cluster/membership workerExpiresAfter ephemeralWorkerExpiresAfter",
+	"log lines that wait to be written":                  "internal/logqueue ordinaryBytesMax auditBytesMax",
+	"host names whose last address is kept":              "internal/dialer namesMax",
 	"connections between nodes":                          "cluster/peer Limits.PerNode Limits.Exchanges",
 	"open files that a node reserves for itself":         "internal/agent/host ownFilesMax",
 }

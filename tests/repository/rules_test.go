@@ -67,13 +67,16 @@ const conditions = "internal/health"
 // timeText is one too, because nodes, console and commands write times alike.
 const timeText = "internal/timetext"
 
+// dialer is one too, because every part that connects to a host name uses it.
+const dialer = "internal/dialer"
+
 // authenticator simulates a customer's device, and knows nothing of the bank.
 const authenticator = "session/passkeytest"
 
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, conditions, timeText, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, conditions, timeText, dialer, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -86,20 +89,21 @@ func TestImportsRunOneWay(t *testing.T) {
 	allowed := map[string][]string{
 		"cluster/journal": {},
 		"cluster/gate":    {},
-		"cluster":         {"cluster/journal", "cluster/gate", timeText},
+		"cluster":         {"cluster/journal", "cluster/gate", timeText, dialer},
 		"session":         {"cluster/journal", "cluster/gate"},
-		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, conditions},
+		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, conditions, dialer},
 		waitingRules:      {"cluster/gate"},
 		conditions:        {"cluster"}, // for phrases
 		timeText:          {},
 		yamlReader:        {},
-		"core-adapter":    {yamlReader},
+		"core-adapter":    {yamlReader, dialer},
+		dialer:            {},
 		authenticator:     {},
 		"deploy":          {},
 		"docs":            {},
 		"bench":           {"core-adapter", "cluster/gate", waitingRules, authenticator}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
-			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, authenticator,
+			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, dialer, authenticator,
 		},
 	}
 	allowed["cmd"] = append([]string{"internal"}, allowed["internal"]...)

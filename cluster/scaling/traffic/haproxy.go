@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 
 	"netbank/cluster/phrase"
 	"netbank/cluster/scaling"
+	"netbank/internal/dialer"
 )
 
 // Bounds of the communication with a balancer.
@@ -197,8 +197,7 @@ func (h *HAProxy) servers(ctx context.Context, backend string) ([]server, error)
 func (h *HAProxy) command(ctx context.Context, line string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, CommandTimeout)
 	defer cancel()
-	var d net.Dialer
-	c, err := d.DialContext(ctx, h.Network, h.Address)
+	c, err := dialer.DialContext(ctx, h.Network, h.Address)
 	if err != nil {
 		return "", fault("scaling.haproxy.unreachable", "address", h.Address, "error", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"netbank/frontend/customer"
 	"netbank/frontend/edge"
 	"netbank/internal/exit"
+	"netbank/internal/logqueue"
 	"netbank/session"
 )
 
@@ -105,6 +106,8 @@ type Config struct {
 	// Deriving returns the command that runs Derive; nil: passwords are hashed in the node's own process, and
 	// everything else there waits meanwhile.
 	Deriving func() *exec.Cmd `kong:"-"`
+	// Log is the queue behind the node's logger; nil: it has none.
+	Log *logqueue.Queue `kong:"-"`
 	// Version is the program's version, for operators.
 	Version string `kong:"-"`
 	// Lab has options that only netbank-lab may set.
