@@ -28,7 +28,7 @@ func (r *Replica) begin(conf *raft.Config) (hasJournal bool, err error) {
 		if r.directory.identity.member && !hasJournal {
 			return false, fmt.Errorf("%w: %s is the directory of a member, but there is neither log nor snapshot; remove this node from its cluster, and let it join again with an empty directory and a new number", ErrDamaged, r.directory.path)
 		}
-		r.fenced = newFencedTransport(r.cfg, r.directory.identity, hasJournal || r.cfg.Beginning == Alone, r.isMember, r.elections.isCandidate)
+		r.fenced = newFencedTransport(r.cfg, r.directory.identity, hasJournal || r.cfg.Beginning == Alone, r.isMember, r)
 	}
 	switch {
 	case hasJournal:

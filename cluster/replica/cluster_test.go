@@ -37,6 +37,8 @@ type wire struct {
 	beat func(raft.RPC)
 	// otherDisk is set when a vote is refused because the voter's directory was replaced. The log may leave that warning out.
 	otherDisk atomic.Bool
+	// heartbeatsOnly is a node that gets no other messages from this one.
+	heartbeatsOnly atomic.Pointer[raft.ServerID]
 }
 
 // SetHeartbeatHandler implements raft.Transport.
@@ -70,6 +72,9 @@ func (w *wire) sort(stop <-chan struct{}) {
 }
 
 func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if args.PrevLogEntry > 0 && w.loses(id) {
+		return os.ErrDeadlineExceeded
+	}
 	if ask := w.entries.Load(); ask != nil && len(args.Entries) > 0 {
 		(*ask)(id)
 	}
@@ -78,6 +83,18 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *
 		(*hold)(id)
 	}
 	return err
+}
+
+func (w *wire) loses(to raft.ServerID) bool {
+	id := w.heartbeatsOnly.Load()
+	return id != nil && *id == to
+}
+
+func (w *wire) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	if w.loses(id) {
+		return os.ErrDeadlineExceeded
+	}
+	return w.InmemTransport.RequestVote(id, target, args, resp)
 }
 
 func (w *wire) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {

@@ -67,7 +67,8 @@
 //
 // Members are changed one at a time, by the leader, after a barrier of its own term. Remove first checks whether a quorum
 // of the remaining voters answers. TransferLeadership holds back new proposals and waits for those in progress, so that
-// none of them ends with ErrUnknown. A node does this before it stops.
+// none of them ends with ErrUnknown. A node does this before it stops. A leader that cannot do its work calls Resign, which
+// needs neither its disk nor its port.
 //
 // # What Open does after a crash
 //

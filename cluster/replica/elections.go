@@ -36,6 +36,7 @@ type elections struct {
 	raft.StableStore                            // receives the terms and votes
 	raft             *atomic.Pointer[raft.Raft] // nil before Raft has started
 	campaigned       atomic.Pointer[time.Time]  // when this node last wrote its term or vote as a candidate
+	led              moment                     // when this node last knew a leader
 	vote             uint64                     // term of the vote that is being written; owned by Raft's main goroutine
 }
 
@@ -76,6 +77,7 @@ func (e *elections) watch(usual time.Duration, stop <-chan struct{}) {
 		term := r.CurrentTerm()
 		if leader, _ := r.LeaderWithID(); leader != "" {
 			led = term
+			e.led.note()
 		}
 		next := r.ReloadableConfig()
 		// Each election begins a term. The last one may still be going on; this is for the next.

@@ -70,13 +70,14 @@ type diskLog interface {
 // failStopLog wraps Raft's log. If an operation fails or hangs, it ends the process through fatalOnce. It never lets Raft
 // continue without the operation.
 type failStopLog struct {
-	disk   diskLog
-	path   string
-	logger *slog.Logger
-	fatal  *fatalOnce
-	blocks func() bool // this node leads and others could replace it, but not while it sends heartbeats
-	floor  func() (newest, older uint64, local bool)
-	stored moment // when a command was last appended; at first, when the log was opened
+	disk    diskLog
+	path    string
+	logger  *slog.Logger
+	fatal   *fatalOnce
+	blocks  func() bool // this node leads and others could replace it, but not while it sends heartbeats
+	floor   func() (newest, older uint64, local bool)
+	stored  moment // when a command was last appended; at first, when the log was opened
+	appends stopwatch
 
 	mu      sync.Mutex
 	phase   phase
@@ -232,6 +233,8 @@ func (g *failStopLog) StoreLogs(entries []*raft.Log) error {
 	if slices.ContainsFunc(entries, hasCommands) {
 		g.stored.note()
 	}
+	g.appends.start()
+	defer g.appends.stop()
 	slot := g.begin("appending to the log")
 	return g.end(slot, true, g.disk.StoreLogs(entries))
 }

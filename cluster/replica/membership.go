@@ -39,6 +39,9 @@ type Member struct {
 	// member last answered. Only the leader knows them, and only since the start of its term. Zero means unknown.
 	Matched uint64
 	Contact time.Time
+	// Campaigned is when the member last asked this node for a vote, which shows that its own connections get out.
+	Campaigned time.Time
+	Unfit      bool // see SetUnfit
 }
 
 // Members returns the members, ordered by number. It is empty while the node is in no cluster.
@@ -63,7 +66,9 @@ func (r *Replica) describe(servers []raft.Server, term uint64, leading bool) []M
 			m.Matched, m.Contact = r.raft.LastIndex(), time.Now()
 		case leading && r.fenced != nil:
 			m.Matched, m.Contact = r.fenced.progress(s.ID, term)
+			m.Campaigned = r.fenced.campaigned(s.ID)
 		}
+		m.Unfit = r.isUnfit(node)
 		members = append(members, m)
 	}
 	slices.SortFunc(members, func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
@@ -416,86 +421,6 @@ func (r *Replica) changed(ctx context.Context, f raft.IndexFuture) error {
 		return ErrClosed
 	}
 	return fmt.Errorf("%w: %w", errStale, err)
-}
-
-// TransferLeadership hands the leadership over to the given voter, or to the one with the most complete log if to is 0.
-// It returns when another node leads. From the start of the call, new proposals are refused with ErrNotLeader, and it
-// first waits for those in progress, so that the transfer makes none of them end with ErrUnknown. If it fails, this
-// node continues to lead, or another one does; Leader tells. The errors are ErrNotLeader, ErrNotMember, ErrUnreachable,
-// ErrBehind, ErrBusy and ErrClosed.
-func (r *Replica) TransferLeadership(ctx context.Context, to journal.NodeID) error {
-	ctx, cancel := context.WithTimeout(ctx, TransferTimeout)
-	defer cancel()
-	select {
-	case r.changing <- struct{}{}:
-		defer func() { <-r.changing }()
-	case <-ctx.Done():
-		return fmt.Errorf("%w: a change of the members is under way", ErrBusy)
-	case <-r.stop:
-		return ErrClosed
-	}
-	term, leading := r.Leadership()
-	if !leading {
-		return ErrNotLeader
-	}
-	target, err := r.transferTarget(term, to)
-	if err != nil {
-		return err
-	}
-	defer r.proposer.resume()
-	if err := r.proposer.hold(ctx); err != nil {
-		return fmt.Errorf("%w: %d entries are still under way: %w; the leadership stays here", ErrBusy, r.proposer.pending(), err)
-	}
-	err = r.await(r.raft.LeadershipTransferToServer(serverID(target.Node), withDisk(target.Address, target.Disk)))
-	if errors.Is(err, ErrClosed) {
-		return err
-	}
-	if now, leading := r.Leadership(); err != nil && leading && now == term {
-		return fmt.Errorf("%w: node %d did not take the leadership: %w; it stays here", ErrBehind, target.Node, err)
-	}
-	return r.awaitNewLeader(ctx, term)
-}
-
-// transferTarget chooses the next leader.
-func (r *Replica) transferTarget(term uint64, to journal.NodeID) (Member, error) {
-	var best *Member
-	members := r.describe(r.raft.GetConfiguration().Configuration().Servers, term, true)
-	for i, m := range members {
-		switch {
-		case to != 0 && m.Node == to && m.Self:
-			return m, fmt.Errorf("%w: node %d already leads", ErrMember, to)
-		case to != 0 && m.Node != to, m.Self, !m.Voter, time.Since(m.Contact) >= r.timing.heartbeat:
-		case best == nil || m.Matched > best.Matched:
-			best = &members[i]
-		}
-	}
-	switch m := findMember(members, to); {
-	case best != nil:
-		return *best, nil
-	case to == 0:
-		return Member{}, fmt.Errorf("%w: no other voter has answered within %v; bring one back first", ErrUnreachable, r.timing.heartbeat)
-	case m == nil || !m.Voter:
-		return Member{}, fmt.Errorf("%w: node %d has no vote; promote it first, or name another node", ErrNotMember, to)
-	}
-	return Member{}, fmt.Errorf("%w: node %d has not answered within %v; name another node", ErrUnreachable, to, r.timing.heartbeat)
-}
-
-// awaitNewLeader waits until there is a leader in a later term.
-func (r *Replica) awaitNewLeader(ctx context.Context, term uint64) error {
-	ticker := time.NewTicker(r.timing.heartbeat / 20)
-	defer ticker.Stop()
-	for {
-		if node, now := r.Leader(); node != 0 && now > term {
-			return nil
-		}
-		select {
-		case <-ticker.C:
-		case <-r.stop:
-			return ErrClosed
-		case <-ctx.Done():
-			return fmt.Errorf("%w: the leadership was given up, and no other leader is known yet", ErrUnreachable)
-		}
-	}
 }
 
 func findMember(members []Member, node journal.NodeID) *Member {

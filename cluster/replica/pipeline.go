@@ -36,6 +36,9 @@ func (l *fencedTransport) AppendEntriesPipeline(id raft.ServerID, target raft.Se
 
 // AppendEntries implements raft.AppendPipeline.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if p.fenced.hasResigned(args.Term) {
+		return nil, errResigned
+	}
 	request := *args
 	_, request.RPCHeader = p.fenced.to(p.id, p.target, args.RPCHeader)
 	return p.AppendPipeline.AppendEntries(&request, resp)

@@ -69,6 +69,7 @@ func (p *proposal) resolve(outcome Outcome, err error) {
 // no entries while it writes to the disk, so this happens in a goroutine of its own and not in the caller's.
 type proposer struct {
 	apply   func(entry []byte, timeout time.Duration) raft.ApplyFuture
+	failed  func(error) // gets Raft's error for an entry
 	waiting chan *proposal
 	offered chan *proposal
 	ended   chan struct{}
@@ -82,9 +83,10 @@ type proposer struct {
 	open map[*byte]*proposal
 }
 
-func newProposer(apply func([]byte, time.Duration) raft.ApplyFuture) *proposer {
+func newProposer(apply func([]byte, time.Duration) raft.ApplyFuture, failed func(error)) *proposer {
 	p := &proposer{
 		apply:   apply,
+		failed:  failed,
 		waiting: make(chan *proposal, ProposalsMax),
 		offered: make(chan *proposal, ProposalsMax),
 		ended:   make(chan struct{}),
@@ -177,6 +179,9 @@ func (p *proposer) collect() {
 	defer close(p.ended)
 	for f := range p.offered {
 		outcome, err := outcomeOf(f.raft)
+		if err != nil {
+			p.failed(f.raft.Error())
+		}
 		p.mu.Lock()
 		delete(p.open, &f.entry[0])
 		if p.idle != nil && len(p.open) == 0 {

@@ -38,6 +38,9 @@ type Replica struct {
 	waits     atomic.Pointer[error]     // what this founder waits for
 	started   atomic.Pointer[raft.Raft] // the same as raft, for callers that may run before raft is set
 
+	transferEnded moment // empty while Raft is handing the leadership over, and before it first does
+	unfit         atomic.Pointer[[]journal.NodeID]
+
 	due      chan struct{} // a snapshot is due
 	stop     chan struct{} // closed when Close begins
 	unwatch  chan struct{} // closed when Raft has stopped
@@ -163,7 +166,7 @@ func (r *Replica) startRaft() error {
 	// From here on, Raft's goroutines call the state machine, which uses the proposer.
 	r.proposer = newProposer(func(entry []byte, timeout time.Duration) raft.ApplyFuture {
 		return r.raft.ApplyLog(withChecksum(entry), timeout)
-	})
+	}, r.endIfStuck)
 	started, err := newRaft(conf, r.machine, cache, r.elections, r.snapshots, r.transport())
 	switch why := r.machine.unrestored; {
 	case err != nil && cannotWrite(why):
@@ -256,6 +259,7 @@ func (r *Replica) Barrier(timeout time.Duration) (term uint64, err error) {
 		return 0, ErrNotLeader
 	}
 	err = r.await(r.raft.ApplyLog(withChecksum(barrier()), timeout))
+	r.endIfStuck(err)
 	if errors.Is(err, ErrClosed) {
 		return 0, err
 	}
@@ -301,6 +305,9 @@ type Stats struct {
 	Snapshots     uint64        // taken since the start
 	SnapshotPause time.Duration // how long the last one held up entries
 	SnapshotError error         // why the last one failed; nil if it succeeded
+	Snapshotting  bool          // one holds up entries now
+	// WriteDelay is how long the last append to the log took, or the one in progress if that is longer.
+	WriteDelay time.Duration
 	// DiskFree is how many bytes were free under the data directory when that was last measured. With less than
 	// DiskLow, the node may soon end for want of space. DiskLow is 0 before the first measurement.
 	DiskFree int64
@@ -320,6 +327,7 @@ func (r *Replica) Stats() Stats {
 		LastIndex: r.raft.LastIndex(), CommitIndex: r.raft.CommitIndex(), AppliedIndex: r.machine.applied.Load(),
 		SnapshotIndex: r.snapshots.newest(), LogBytes: r.machine.bytes.Load(),
 		Snapshots: r.snapshotsTaken.Load(), SnapshotPause: time.Duration(r.machine.paused.Load()), SnapshotError: failed,
+		Snapshotting: r.machine.pausing.Load(), WriteDelay: r.failStop.appends.delay(),
 		DiskFree: r.free.Load(), DiskLow: r.low.Load(), DiskWarn: r.warn.Load(),
 	}
 }

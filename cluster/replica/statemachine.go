@@ -45,6 +45,7 @@ type stateMachine struct {
 	applied atomic.Uint64 // index of the last entry applied or restored
 	bytes   atomic.Int64  // size of the log since the last snapshot was started
 	paused  atomic.Int64  // nanoseconds for which the last snapshot delayed entries
+	pausing atomic.Bool   // a snapshot holds up entries now
 	members atomic.Pointer[configured]
 	taken   atomic.Uint64 // numbers the checkpoints
 
@@ -177,6 +178,8 @@ type pending struct {
 // Snapshot implements raft.FSM. Raft applies no entries while it runs.
 func (s *stateMachine) Snapshot() (raft.FSMSnapshot, error) {
 	began := time.Now()
+	s.pausing.Store(true)
+	defer s.pausing.Store(false)
 	defer func() { s.paused.Store(int64(time.Since(began))) }()
 	p := &pending{machine: s, bytes: s.bytes.Load()}
 	p.checkpoint = filepath.Join(s.snapshots.path, fmt.Sprintf("checkpoint-%d%s", s.taken.Add(1), unfinished))

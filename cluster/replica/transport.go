@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -26,19 +27,28 @@ type innerTransport interface {
 	raft.WithPreVote
 }
 
+// role is what the transport must know of this node's part in Raft. *Replica implements it.
+type role interface {
+	isCandidate() bool
+	follows(term uint64) bool
+	abstains() bool
+	canLeadWithout(leader journal.NodeID) bool
+}
+
 // fencedTransport wraps the transport of a node that has a cluster id. It addresses every message to the receiver's disk, and
 // accepts only messages for this node's own (handshake.go). It sends and answers hellos, before and beside Raft. It also
 // records how far the other nodes' logs are, which Raft does not reveal.
 type fencedTransport struct {
-	inner       innerTransport
-	cluster     string
-	node        journal.NodeID
-	disk        string
-	logger      *slog.Logger
-	mine        []byte        // expected(cluster, disk)
-	rpcs        chan raft.RPC // messages addressed to this node
-	known       func(disk string) bool
-	isCandidate func() bool // this node is a candidate that waits for votes
+	inner      innerTransport
+	cluster    string
+	node       journal.NodeID
+	disk       string
+	logger     *slog.Logger
+	mine       []byte        // expected(cluster, disk)
+	rpcs       chan raft.RPC // messages addressed to this node
+	known      func(disk string) bool
+	role       role
+	resignedIn atomic.Uint64 // the term in which this node sends no more entries and heartbeats
 
 	beginning atomic.Value // a state: what this node reports while it has no journal
 	founders  string
@@ -56,12 +66,13 @@ type fencedTransport struct {
 
 // peer is what this node knows of another node to which it sends messages.
 type peer struct {
-	target   raft.ServerAddress
-	header   []byte // for target
-	term     uint64 // term in which matched was learnt
-	matched  uint64 // last entry up to which its log equals this node's
-	contact  time.Time
-	answered time.Time // when the newest request was sent that it has answered in that term
+	target     raft.ServerAddress
+	header     []byte // for target
+	term       uint64 // term in which matched was learnt
+	matched    uint64 // last entry up to which its log equals this node's
+	contact    time.Time
+	answered   time.Time // when the newest request was sent that it has answered in that term
+	campaigned time.Time
 }
 
 var (
@@ -69,10 +80,10 @@ var (
 	_ raft.WithClose = (*fencedTransport)(nil)
 )
 
-func newFencedTransport(c Config, id identity, hasJournal bool, known func(disk string) bool, stands func() bool) *fencedTransport {
+func newFencedTransport(c Config, id identity, hasJournal bool, known func(disk string) bool, role role) *fencedTransport {
 	l := &fencedTransport{
 		inner: c.Transport.(innerTransport), cluster: id.cluster, node: c.Node, disk: id.disk, logger: c.Logger,
-		mine: expected(id.cluster, id.disk), rpcs: make(chan raft.RPC), known: known, isCandidate: stands,
+		mine: expected(id.cluster, id.disk), rpcs: make(chan raft.RPC), known: known, role: role,
 		founders: digestOf(c.Founders), stop: make(chan struct{}),
 		peers: make(map[raft.ServerID]*peer), moved: make(chan struct{}),
 	}
@@ -92,16 +103,19 @@ func (l *fencedTransport) receive() {
 		case <-l.stop:
 			return
 		case rpc := <-l.inner.Consumer():
-			if !l.admit(rpc) {
-				continue
-			}
-			select {
-			case l.rpcs <- rpc:
-			case <-l.stop:
-				respondWithError(rpc, raft.ErrTransportShutdown)
-				return
+			if l.admit(rpc) {
+				l.deliver(rpc)
 			}
 		}
+	}
+}
+
+// deliver passes a message to Raft's main goroutine.
+func (l *fencedTransport) deliver(rpc raft.RPC) {
+	select {
+	case l.rpcs <- rpc:
+	case <-l.stop:
+		respondWithError(rpc, raft.ErrTransportShutdown)
 	}
 }
 
@@ -151,7 +165,8 @@ func (l *fencedTransport) admit(rpc raft.RPC) bool {
 		case *raft.InstallSnapshotRequest:
 			l.journal.Store(true)
 		case *raft.RequestPreVoteRequest:
-			if l.isCandidate() {
+			l.recordCampaign(raft.ServerID(m.ID))
+			if l.role.isCandidate() {
 				rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: m.Term}, nil)
 				return false
 			}
@@ -207,16 +222,41 @@ func (l *fencedTransport) answer(rpc raft.RPC, question []byte) {
 	}
 	a := l.hello()
 	a.known = l.known(q.disk)
-	rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, Addr: a.encode()}}, nil)
+	response := &raft.RequestPreVoteResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, Addr: a.encode()}}
+	if m, ok := rpc.Command.(*raft.RequestPreVoteRequest); !ok || m.Term != askedToLead {
+		rpc.Respond(response, nil)
+		return
+	}
+	go func() { // other messages must not wait for this
+		response.Granted = l.role.canLeadWithout(q.node)
+		rpc.Respond(response, nil)
+	}()
+}
+
+// askedToLead, as the term of a hello, asks whether the receiver could lead without the sender. Earlier versions ignore it,
+// and so say no.
+const askedToLead = 1
+
+// question returns the message that carries this node's hello.
+func (l *fencedTransport) question() *raft.RequestPreVoteRequest {
+	return &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{
+		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(serverID(l.node)), Addr: l.hello().encode(),
+	}}
+}
+
+// askToLead reports whether a member says that it could lead without this node.
+func (l *fencedTransport) askToLead(node journal.NodeID, address string) bool {
+	question := l.question()
+	question.Term = askedToLead
+	var answer raft.RequestPreVoteResponse
+	err := l.inner.RequestPreVote(serverID(node), raft.ServerAddress(address), question, &answer)
+	return err == nil && answer.Granted
 }
 
 // ask sends a hello to the node at an address and returns its answer. It takes as long as the transport does.
 func (l *fencedTransport) ask(node journal.NodeID, address string) (hello, error) {
-	question := &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{
-		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(serverID(l.node)), Addr: l.hello().encode(),
-	}}
 	var answer raft.RequestPreVoteResponse
-	if err := l.inner.RequestPreVote(serverID(node), raft.ServerAddress(address), question, &answer); err != nil {
+	if err := l.inner.RequestPreVote(serverID(node), raft.ServerAddress(address), l.question(), &answer); err != nil {
 		return hello{}, fmt.Errorf("%w: %w", ErrUnreachable, phrase.Error("node.at", "n", node, "address", address, "error", err))
 	}
 	h, err := parseHello(answer.Addr)
@@ -283,6 +323,29 @@ func (l *fencedTransport) recordAnswer(id raft.ServerID, term, matched uint64, s
 	}
 }
 
+func (l *fencedTransport) recordCampaign(id raft.ServerID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p := l.peers[id]; p != nil {
+		p.campaigned = time.Now()
+	}
+}
+
+// campaigned returns Member.Campaigned.
+func (l *fencedTransport) campaigned(id raft.ServerID) time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p := l.peers[id]; p != nil {
+		return p.campaigned
+	}
+	return time.Time{}
+}
+
+// hasResigned reports whether this node has given up the leadership of a term.
+func (l *fencedTransport) hasResigned(term uint64) bool {
+	return term != 0 && term == l.resignedIn.Load()
+}
+
 // progress returns the last entry up to which a member's log equals this leader's, as shown by its answers in this
 // term, and when it last answered.
 func (l *fencedTransport) progress(id raft.ServerID, term uint64) (matched uint64, contact time.Time) {
@@ -329,6 +392,9 @@ func (l *fencedTransport) LocalAddr() raft.ServerAddress {
 // AppendEntries implements raft.Transport. It copies the request, because Raft reuses it and may send it to another
 // node at the same time.
 func (l *fencedTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if l.hasResigned(args.Term) {
+		return errResigned
+	}
 	request := *args
 	var plain raft.ServerAddress
 	plain, request.RPCHeader = l.to(id, target, args.RPCHeader)
@@ -366,6 +432,9 @@ func (l *fencedTransport) RequestVote(id raft.ServerID, target raft.ServerAddres
 
 // RequestPreVote implements raft.WithPreVote.
 func (l *fencedTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if l.role.abstains() {
+		return nil // with an empty response, which is a refusal
+	}
 	request := *args
 	var plain raft.ServerAddress
 	plain, request.RPCHeader = l.to(id, target, args.RPCHeader)
@@ -388,12 +457,19 @@ func (l *fencedTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAd
 	return nil
 }
 
-// TimeoutNow implements raft.Transport.
-func (l *fencedTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+// TimeoutNow implements raft.Transport. It does not wait long for a silent target, because Raft takes no entries meanwhile.
+func (l *fencedTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, _ *raft.TimeoutNowResponse) error {
 	request := *args
 	var plain raft.ServerAddress
 	plain, request.RPCHeader = l.to(id, target, args.RPCHeader)
-	return l.inner.TimeoutNow(id, plain, &request, resp)
+	answered := make(chan error, 1)
+	go func() { answered <- l.inner.TimeoutNow(id, plain, &request, new(raft.TimeoutNowResponse)) }()
+	select {
+	case err := <-answered:
+		return err
+	case <-time.After(2 * electionTimeout):
+		return os.ErrDeadlineExceeded
+	}
 }
 
 // EncodePeer implements raft.Transport.
@@ -413,8 +489,14 @@ func (l *fencedTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
 		return
 	}
 	l.inner.SetHeartbeatHandler(func(rpc raft.RPC) {
-		if l.admit(rpc) {
+		switch {
+		case !l.admit(rpc):
+		case l.role.follows(rpc.Command.(*raft.AppendEntriesRequest).Term):
 			handle(rpc)
+		default:
+			// Only the main goroutine may change term and role. Otherwise a deposed leader appends an entry under its
+			// successor's term, and the journals differ (hashicorp/raft#695).
+			l.deliver(rpc)
 		}
 	})
 }
