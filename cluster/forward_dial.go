@@ -137,6 +137,7 @@ func (n *Node) heartbeat(term uint64) func() *wire.Message {
 		h := &wire.Heartbeat{Term: term, Applied: n.log.Stats().AppliedIndex, Flows: flows()}
 		flows = n.flows.Load
 		n.addTime(h)
+		n.addHealth(h)
 		if n.cfg.Steps != nil {
 			h.Steps = encodeSteps(n.cfg.Steps())
 		}

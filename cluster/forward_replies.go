@@ -40,6 +40,7 @@ func (l *leader) handleLeaderMessages(link *stream.Link, all []*wire.Message) {
 			l.adoptLeaderTime(body.Heartbeat)
 			l.n.resolver.learnAges(body.Heartbeat.GetGrantAges())
 			l.n.lag.observe(body.Heartbeat.GetApplied(), l.n.log.Stats().AppliedIndex, l.now)
+			l.health.quorumWell = body.Heartbeat.GetHealth().GetQuorumWell()
 		case nil:
 		default:
 			err = fmt.Errorf("%w: unexpected message %T from the leader", stream.ErrFrame, body)

@@ -38,6 +38,7 @@ type followerSession struct {
 	disconnectedAt gate.Time            // when link became nil
 	reported       bool                 // it has reported its calls inside the core
 	breaker        circuitBreaker       // its connection to the core, judging by its calls
+	health         *wire.Health         // as it last said; nil if it has not
 	startedAt      gate.Time            // when its process started, at the latest
 	report         []byte               // its status report; nil if nothing yet
 	clockOff       *time.Duration       // how far its clock is ahead of the journal's time; nil if it does not know
@@ -294,6 +295,7 @@ func (l *leader) handleFollowerMessages(fs *followerSession, link *stream.Link, 
 		case *wire.Message_Heartbeat:
 			fs.noteClockOffset(body.Heartbeat)
 			l.n.resolver.learnAges(body.Heartbeat.GetGrantAges())
+			fs.health = body.Heartbeat.GetHealth()
 			err = fs.handleHeartbeat(body.Heartbeat, l.now)
 		case *wire.Message_Leaving:
 			l.disconnectFollower(fs, ErrClosed)

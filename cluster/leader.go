@@ -85,6 +85,10 @@ type leader struct {
 	closing         bool
 	onIdle          []func(l *leader) // called after the next turn
 
+	health      healthState
+	commits     commitTimer
+	resignation resignation
+
 	transferState
 	forwarder  forwarder
 	sessions   map[journal.NodeID]*followerSession
@@ -317,6 +321,8 @@ func (l *leader) stepDown() {
 	l.gate = nil
 	l.line = lineController{}
 	l.balances = balanceBreaker{}
+	l.resignation = resignation{}
+	l.commits.last = 0
 	l.breaker.reset(l)
 	l.n.clock.stopped.Store(false)
 	l.closeSessions()
@@ -511,6 +517,7 @@ func (l *leader) tickCoarse() {
 	l.forgetEnded()
 	l.breaker.tick(l)
 	l.storeAcceptedOffset()
+	l.checkHealth()
 	if l.phase != ready {
 		return
 	}

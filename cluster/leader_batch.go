@@ -90,6 +90,7 @@ func (l *leader) proposeBatches() {
 		e := &entry{calls: calls, term: l.term, since: l.now}
 		e.future = l.n.log.Propose(l.encode(calls, size))
 		l.inFlight++
+		l.commits.start(l.now)
 		l.n.metrics.batch(len(calls), size)
 		l.n.committing <- e
 	}

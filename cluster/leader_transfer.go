@@ -91,7 +91,7 @@ func (l *leader) bestClock(core bool) (best journal.NodeID) {
 		if fs.link == nil || fs.peer.Role != stream.Coordinator || fs.clockOff == nil || core && fs.breaker.open {
 			continue
 		}
-		if off := fs.clockOff.Abs(); off < nearest {
+		if off := fs.clockOff.Abs(); off < nearest && !fs.health.GetUnfit() {
 			nearest, best = off, fs.peer.Node
 		}
 	}

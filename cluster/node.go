@@ -42,6 +42,7 @@ type Node struct {
 	gateTerm       atomic.Uint64 // term of the open gate; 0 while this node must not grant
 	verifier       leaderVerifier
 	lag            replicationLag
+	health         atomic.Pointer[HealthStatus]
 	linkTerm       atomic.Uint64 // term of the leader at the other end of the stream; 0 without one
 	traffic        stream.Traffic
 	sessionCount   atomic.Int64  // number of nodes with a stream to this one

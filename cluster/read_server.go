@@ -176,7 +176,8 @@ func (n *Node) serveReads(link *stream.Link, peer stream.Identity) error {
 // readHeartbeat returns the heartbeat for workers that read here. It says how far this copy of the journal is, and who
 // leads as far as this node knows.
 func (n *Node) readHeartbeat() *wire.Message {
-	h := &wire.Heartbeat{Term: n.highestTerm.Load(), Applied: n.log.Stats().AppliedIndex, Led: n.Led()}
+	h := &wire.Heartbeat{Term: n.highestTerm.Load(), Applied: n.log.Stats().AppliedIndex}
+	h.Led = n.Led() && !n.Health().PassedOver() // or workers go to another coordinator
 	if n.gateTerm.Load() != 0 {
 		h.Leader, h.LeaderTerm = uint32(n.executor.Node), n.gateTerm.Load()
 	} else if n.cfg.Leader != nil {

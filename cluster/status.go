@@ -42,6 +42,7 @@ type Status struct {
 	Waiting int
 	Line    LineStatus
 	Upgrade UpgradeStatus
+	Health  HealthStatus // zero at a worker
 }
 
 // LineStatus is the state of the waiting line.
@@ -70,7 +71,7 @@ type CoreStatus struct {
 func (n *Node) Status() Status {
 	s := Status{
 		Node: n.executor.Node, Role: "follower", Clock: n.clock.status(), Replica: n.log.Stats(), Electing: n.BetweenLeaders(),
-		Core: *n.coreStatus.Load(), Waiting: int(n.inbox.callers.Load()), Upgrade: n.Upgrade(),
+		Core: *n.coreStatus.Load(), Waiting: int(n.inbox.callers.Load()), Upgrade: n.Upgrade(), Health: n.Health(),
 	}
 	if c := n.cfg.Connection; c != nil && !s.Core.Reachable {
 		s.Core.LastError = cmp.Or(c.Trouble(), s.Core.LastError)

@@ -68,13 +68,16 @@ func (mb *Member) transferLeadership(to journal.NodeID) {
 	mb.logger.Info("another node has taken over the leadership", "leader", leader)
 }
 
-// transferTarget returns the coordinator to which a drained leader hands over; 0: there is none. Drained ones would pass the
+// transferTarget returns the coordinator to which a drained leader hands over; 0: there is none. Drained or unfit ones would pass the
 // leadership on for ever, and payments would wait each time.
 func transferTarget(all []replica.Member, m *journal.Membership, now time.Time) (to journal.NodeID) {
 	matched := uint64(0)
 	for _, one := range all {
 		n := m.Node(one.Node)
-		if one.Self || !one.Voter || n != nil && n.Draining > 0 || now.Sub(one.Contact) >= livenessTimeout || to != 0 && one.Matched <= matched {
+		drained := n != nil && n.Draining > 0
+		down := now.Sub(one.Contact) >= livenessTimeout
+		noBetter := to != 0 && one.Matched <= matched
+		if one.Self || !one.Voter || one.Unfit || drained || down || noBetter {
 			continue
 		}
 		to, matched = one.Node, one.Matched

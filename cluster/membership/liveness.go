@@ -33,8 +33,9 @@ type liveness struct {
 type nodeLiveness struct {
 	up        bool
 	since     time.Time
-	ephemeral bool // its identity ends with its process
-	stopping  bool // it has said that it is being stopped
+	connected time.Time // when it last had a stream to this leader; at first, when it came up
+	ephemeral bool      // its identity ends with its process
+	stopping  bool      // it has said that it is being stopped
 }
 
 // observe updates the records: coordinators by Raft, workers by their connections.
@@ -56,6 +57,12 @@ func (s *liveness) observe(n *cluster.Node, m *journal.Membership) {
 	for _, f := range n.Followers() {
 		streams[f.Node] = f.Up
 	}
+	for node, h := range s.nodes {
+		if streams[node] || !n.Leading() { // a leader takes no streams while it starts
+			h.connected = now
+			s.nodes[node] = h
+		}
+	}
 	for i := range m.Nodes {
 		if w := &m.Nodes[i]; w.Member() && w.Role == journal.RoleWorker {
 			s.update(w.ID, now, streams[w.ID], time.Time{})
@@ -69,7 +76,7 @@ func (s *liveness) update(node journal.NodeID, now time.Time, up bool, contact t
 	if !up && now.Sub(s.from) < livenessTimeout || known && old.up == up {
 		return // in the first case it has not had the time to answer to this leader
 	}
-	next := nodeLiveness{up: up, since: now, ephemeral: old.ephemeral, stopping: old.stopping && !up}
+	next := nodeLiveness{up: up, since: now, connected: now, ephemeral: old.ephemeral, stopping: old.stopping && !up}
 	if !up && !contact.IsZero() {
 		next.since = contact
 	}

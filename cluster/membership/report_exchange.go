@@ -43,8 +43,9 @@ type LocalStatus struct {
 // LeaderReport is what the leader has last reported to this follower.
 type LeaderReport struct {
 	Operator   string // URL of its operator port
-	CoreShut   bool   // no node can reach the core
-	CoreSilent bool   // see LocalStatus
+	Ready      bool
+	CoreShut   bool // no node can reach the core
+	CoreSilent bool // see LocalStatus
 	Checksums  map[string]uint32
 	Verdict    *verdict.Report
 	Capacity   *capacity.Report
@@ -155,7 +156,7 @@ func (mb *Member) allReports() map[journal.NodeID]report {
 // LeaderReport returns the report of the leader that this node follows, or the zero value if there is none.
 func (mb *Member) LeaderReport() LeaderReport {
 	a, _ := mb.leaderReport()
-	r := LeaderReport{Operator: a.Operator}
+	r := LeaderReport{Operator: a.Operator, Ready: a.Ready}
 	if l := a.Led; l != nil {
 		r.CoreShut, r.CoreSilent, r.Checksums, r.Verdict = l.CoreShut, l.CoreSilent, l.Checksums, l.Verdict
 		r.Capacity, r.Standbys, r.Journal = l.Capacity, l.Standbys, l.Journal

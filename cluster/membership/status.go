@@ -53,7 +53,8 @@ func (mb *Member) Nodes() ([]NodeStatus, error) {
 	r := mb.node.Load().Replica()
 	stats := r.Stats()
 	var all []NodeStatus
-	for _, m := range r.Members() {
+	coordinators := r.Members()
+	for _, m := range coordinators {
 		all = append(all, mb.coordinatorStatus(m, stats))
 	}
 	for _, m := range mb.members.Load().Members {
@@ -73,7 +74,27 @@ func (mb *Member) Nodes() ([]NodeStatus, error) {
 		}
 	}
 	mb.addReports(all)
+	for i, m := range coordinators {
+		mb.addOneWayFault(&all[i], m)
+	}
 	return all, r.Waiting()
+}
+
+// addOneWayFault adds what a leader sees of a coordinator with which connections succeed in only one direction. That node may be
+// unable to report it.
+func (mb *Member) addOneWayFault(n *NodeStatus, m replica.Member) {
+	h, known := mb.liveness.of(n.Node)
+	campaigns := m.Campaigned.Sub(h.since) >= livenessTimeout && time.Since(m.Campaigned) < 2*replica.ElectionTimeoutMax
+	switch {
+	case !known, n.Self, h.stopping:
+	case !h.up && campaigns:
+		n.WarningPhrases = append(n.WarningPhrases, phrase.New("node.unreachable", "address", n.Address))
+		n.Warnings = phrase.Texts(n.WarningPhrases)
+	case h.up && time.Since(h.connected) >= 2*livenessTimeout:
+		n.Ready = false
+		n.NotReadyPhrases = []*phrase.Phrase{phrase.New("node.cannot-connect", "n", uint32(mb.ID()))}
+		n.NotReady = phrase.Texts(n.NotReadyPhrases)
+	}
 }
 
 // nodesKnownToWorker lists the nodes that a worker knows: the coordinators and itself.

@@ -103,6 +103,10 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	if second.Line > 0 && second.Bottleneck == "" && status.Line.Room.Messages {
 		second.Bottleneck = verdict.BottleneckMessages
 	}
+	second.OwnMillis = int(status.Health.CommitDelay.Milliseconds())
+	if newLeader := s.workers == nil && !previous.At.IsZero(); newLeader {
+		second.OwnMillis = max(second.OwnMillis, int(now.Sub(previous.At).Milliseconds()))
+	}
 	s.addQueue(&second, &status.Gate)
 	s.addNodes(&second, members)
 	second.AtCeiling = atCeiling(&status.Gate, &status.Seats)
@@ -189,6 +193,7 @@ func secondOf(now, before statistics) (s verdict.Second) {
 	s.RefusedBusy, s.RefusedSignIn = int(all.Refused[journal.RefusedBusy]), int(all.Refused[journal.RefusedSignIn])
 	s.RefusedQuota, s.RefusedClosed = int(all.Refused[journal.RefusedQuota]), int(all.Refused[journal.RefusedClosed])
 	s.DeclinedByCore, s.Doubted, s.Confirmed = int(all.Ended[journal.CauseDeclined]), now.inDoubt-before.inDoubt, max(now.confirmed-before.confirmed, 0)
+	s.NotSent = int(all.Ended[journal.CauseNotSent])
 	s.Timed, s.Slow, _ = latencyOf(&all)
 	return s
 }

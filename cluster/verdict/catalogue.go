@@ -119,6 +119,18 @@ var catalogue = map[Cause]entry{
 		translated{"Shorten the time for which receipts are kept; see `netbank retention show`.", "请缩短回单的保留期限，参见 `netbank retention show`。"},
 		notMoreNodes,
 	},
+	OwnDelay: {
+		translated{"netbank is slow to record payments", "netbank 记录付款缓慢"},
+		translated{
+			"Payments have waited up to {latency} for the journal, or for a new leader. Those that waited too long were not sent, and are not charged.",
+			"付款等待日志写入或新主节点的时间最长达 {latency}。等待过久的付款未被发送，也不会扣款。",
+		},
+		translated{
+			"If this lasts, check the coordinators' disks, processors and network. `netbank cluster status` names the nodes that are slow.",
+			"如果情况持续，请检查各协调节点的磁盘、处理器和网络。`netbank cluster status` 会列出缓慢的节点。",
+		},
+		translated{"Asking the core's operators, or a higher level.", "联系核心系统运维人员或提高档位。"},
+	},
 	CoreErrors: {
 		translated{"payments fail at the core", "付款在核心系统失败"},
 		translated{"{count} of {total} payments in the last {seconds} s failed for a technical reason.", "最近 {seconds} 秒内，{total} 笔付款中有 {count} 笔因技术原因失败。"},

@@ -42,7 +42,7 @@ func Judge(now time.Time, seconds []Second, facts Facts, previous Verdict) Verdi
 	j.inWindows(partnerFlood)
 	j.add(j.trafficStopped(previous))
 	sortFindings(j.found)
-	d := j.diagnose(&t)
+	d := j.attribute(j.diagnose(&t))
 	if i := slices.IndexFunc(j.found, func(f Finding) bool { return f.Cause == RiskFailing }); i >= 0 && d.Cause == Unexplained {
 		j.found[i].Level = d.Level // what is too large to pass unchecked is refused
 		sortFindings(j.found)
@@ -66,7 +66,7 @@ func stops() []Cause {
 func (j *judge) explains(diagnosis Finding) bool {
 	return slices.ContainsFunc(j.found, func(f Finding) bool {
 		if f.Level == Failing {
-			return diagnosis.Level != Failing || slices.Contains(stops(), f.Cause)
+			return diagnosis.Level != Failing || f.Cause == diagnosis.Cause || slices.Contains(stops(), f.Cause)
 		}
 		return diagnosis.Level != Failing && diagnosis.Cause == Unexplained && f.Cause == NodeCutOff
 	})
@@ -147,7 +147,7 @@ func (j *judge) judgeFacts(latency time.Duration) {
 	case f.CoreUnreachable:
 		j.add(Finding{Level: Failing, Cause: CoreUnreachable})
 	case f.CoreSilent >= max(silentAfter, 2*latency):
-		j.add(Finding{Level: Failing, Cause: CoreSilent, Seconds: int(f.CoreSilent.Seconds())})
+		j.add(j.attribute(Finding{Level: Failing, Cause: CoreSilent, Seconds: int(f.CoreSilent.Seconds())}))
 	}
 	for _, class := range []string{"confirm", "sign-in", "express"} { // payments do without the others
 		if slices.Contains(f.Closed, class) {

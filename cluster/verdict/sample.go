@@ -64,6 +64,10 @@ type Second struct {
 	Timed       int `json:"timed,omitempty"`       // payments that have ended after a call to the core
 	Slow        int `json:"slow,omitempty"`        // those of them that took longer than SlowMillis
 
+	NotSent int `json:"notSent,omitempty"` // of Failed: they never reached the core
+	// OwnMillis is netbank's own delay: how long a commit took, or a change of the leader.
+	OwnMillis int `json:"ownMillis,omitempty"`
+
 	DeclinedByCore int `json:"declinedByCore,omitempty"` // of Declined; the others have not reached the core
 	Doubted        int `json:"doubted,omitempty"`        // by how many the payments in doubt have grown; negative if they have fallen
 	Confirmed      int `json:"confirmed,omitempty"`      // of those that have ended: confirmed by a customer on the bank's pages, except in a rehearsal

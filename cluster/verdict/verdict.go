@@ -31,6 +31,7 @@ const (
 	ClassClosed     Cause = "class-closed" // Name is the class
 	Maintenance     Cause = "maintenance"  // a plan stops all payments; Name is the plan
 	BankFull        Cause = "bank-full"
+	OwnDelay        Cause = "own-delay"        // netbank took up to Millis to commit, or to change its leader
 	CoreErrors      Cause = "core-errors"      // Count of Total payments in Seconds; Name is the core's code, if known
 	InDoubt         Cause = "in-doubt"         // Count payments; Name is the core's last answer, if known
 	CoreDeclines    Cause = "core-declines"    // Count of Total payments in Seconds; Name is the most frequent code
@@ -69,7 +70,7 @@ const (
 // Causes lists all causes. Of two findings of one level, that with the earlier cause explains more and is named first.
 func Causes() []Cause {
 	return []Cause{
-		NoQuorum, NoLeader, ClockWrong, Maintenance, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull, CoreErrors, InDoubt, CoreDeclines,
+		NoQuorum, NoLeader, ClockWrong, Maintenance, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull, OwnDelay, CoreErrors, InDoubt, CoreDeclines,
 		CoreSlow, CodesFailing, RiskFailing, ProxyUntrusted, ProxyMissing, TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded,
 		MessagesLimited, QueueLong, AtCeiling, AtCapacity, Held, Unexplained, Refusals, NoticesFailing, Stale, None,
 	}

@@ -194,7 +194,8 @@ func (s *nodeStatus) adviseClasses() {
 			s.advise(phrase.New("advice.closed", "class", phrase.Word("word.class", class), "name", class))
 		}
 	}
-	if !s.Ready {
+	ownDelay := s.Health != nil && s.Health.Cause == verdict.OwnDelay // which the gate takes for the core's
+	if !s.Ready || ownDelay {
 		return
 	}
 	switch s.refused(gate.Confirm) {

@@ -7,7 +7,7 @@ func statusBy(v verdict.Verdict, express bool) string {
 	status := "OK"
 	for _, f := range v.Findings() {
 		switch f.Cause {
-		case verdict.CoreErrors, verdict.CoreSilent, verdict.CoreUnreachable, verdict.BankFull, verdict.CoreSlow, verdict.ProxyUntrusted,
+		case verdict.OwnDelay, verdict.CoreErrors, verdict.CoreSilent, verdict.CoreUnreachable, verdict.BankFull, verdict.CoreSlow, verdict.ProxyUntrusted,
 			verdict.ProxyMissing, verdict.Refusals, verdict.CoreStopped, verdict.InDoubt, verdict.CoreDeclines, verdict.Held, verdict.RiskFailing, verdict.Unexplained:
 			if f.Level == verdict.Failing {
 				return "UNAVAILABLE"

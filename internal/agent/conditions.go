@@ -19,6 +19,7 @@ func (a *Agent) conditions() []health.Condition {
 		a.config.Log.Conditions(), a.nameServerConditions(),
 		coreConditions(a.link), riskConditions(a.risk.Load()), a.sheddingConditions(), a.contentionConditions(), proxyConditions(a.arrivals.listeners),
 		a.standbyConditions(), a.joinTokenConditions(), a.approvalConditions(), a.referenceRangeConditions(), a.driftConditions(),
+		a.journalConditions(),
 	)
 }
 
@@ -33,6 +34,21 @@ func reportedWarnings(parts []health.Condition, s *cluster.Status) []*phrase.Phr
 		warnings = append(warnings, ops.UpgradeOf(s.Upgrade).Phrases()...)
 	}
 	return warnings
+}
+
+// journalConditions says that this coordinator does not keep up with the journal.
+func (a *Agent) journalConditions() (all []health.Condition) {
+	h := a.node.Health()
+	if h.DiskSlow {
+		all = append(all, health.New("node.disk-slow"))
+	}
+	if h.Behind && a.checkLeader() == nil { // or a check says it
+		all = append(all, health.New("node.behind"))
+	}
+	if h.Quarantined {
+		all = append(all, health.New("node.resigned"))
+	}
+	return all
 }
 
 // driftConditions names the settings in which this node differs from its leader.

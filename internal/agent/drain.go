@@ -21,10 +21,11 @@ const (
 )
 
 // drainState records whether and why a node sends its clients away: because it stops, because an operator has drained
-// it, or because it is a standby worker that is not needed.
+// it, because it is a standby worker that is not needed, or because it cannot serve.
 type drainState struct {
 	node      journal.NodeID // this one; set before the ports open, and 0 if it runs alone
 	idle      atomic.Bool
+	faulty    atomic.Bool
 	lock      sync.Mutex
 	listeners []edge.Door // that are open
 	stopped   bool
@@ -61,6 +62,17 @@ func (v *drainState) setIdle(idle bool) {
 	v.drain()
 }
 
+// setFaulty sends the clients of a node away that cannot serve them. A balancer diverts only new connections, and partners
+// keep theirs open.
+func (v *drainState) setFaulty(faulty bool) {
+	if v.faulty.Swap(faulty) == faulty {
+		return
+	}
+	v.lock.Lock()
+	defer v.lock.Unlock()
+	v.drain()
+}
+
 // open adds the listeners for customers and partners.
 func (v *drainState) open(listeners ...edge.Door) {
 	v.lock.Lock()
@@ -72,7 +84,7 @@ func (v *drainState) open(listeners ...edge.Door) {
 // drain applies the present state to the listeners. The lock is held.
 func (v *drainState) drain() {
 	for _, d := range v.listeners {
-		if on := v.stopped || v.since > 0 || v.idle.Load(); on != d.Draining() {
+		if on := v.stopped || v.since > 0 || v.idle.Load() || v.faulty.Load(); on != d.Draining() {
 			d.Drain(on)
 		}
 	}

@@ -77,7 +77,7 @@ func withExitCode(err error) error {
 	return err
 }
 
-// localStatus returns what this node reports to the others.
+// localStatus returns what this node reports to the others. It also passes the checks' result on to the listeners.
 func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 	c := &a.config
 	local := membership.LocalStatus{
@@ -90,12 +90,16 @@ func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 	if a.standbys != nil {
 		local.Standbys = a.standbys.assign()
 	}
+	open := a.open.Load()
+	faulty := false
 	for _, check := range a.checks() {
 		var fault *ops.Fault
 		if err := check.Ask(); err != nil && check.Name != standbyCheck && !(errors.As(err, &fault) && fault.Serves) { // as in /readyz
 			local.NotReadyPhrases = append(local.NotReadyPhrases, phrase.Quote(err))
+			faulty = faulty || check.Name == leaderCheck || check.Name == coreCheck
 		}
 	}
+	a.drainState.setFaulty(open && faulty)
 	local.NotReady, local.Warnings = phrase.Texts(local.NotReadyPhrases), phrase.Texts(local.WarningPhrases)
 	return local
 }

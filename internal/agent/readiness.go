@@ -12,6 +12,12 @@ import (
 	"netbank/frontend/ops"
 )
 
+// The checks that fail at a node that runs but cannot serve.
+const (
+	leaderCheck = "leader"
+	coreCheck   = "core"
+)
+
 // checks returns the lines of /readyz.
 func (a *Agent) checks() []ops.Check {
 	checks := []ops.Check{
@@ -24,12 +30,12 @@ func (a *Agent) checks() []ops.Check {
 			}
 			return nil
 		}},
-		{Name: "leader", Ask: func() error {
+		{Name: leaderCheck, Ask: func() error {
 			// During an election the node stays ready, because calls wait for the next leader. Otherwise balancers
 			// would have no node left.
 			return a.checkLeader()
 		}},
-		{Name: "core", Ask: a.checkCore},
+		{Name: coreCheck, Ask: a.checkCore},
 		{Name: "clock", Ask: func() error {
 			if s := a.node.Status(); s.Clock.Stopped {
 				return phrase.Error("check.clock", "text", s.Clock.Phrase)
@@ -82,7 +88,11 @@ func (a *Agent) answerReadiness(d *listeners) {
 	passes := ops.Ready(a.checks())
 	ready := func() bool {
 		a.arrivals.checks.Add(1)
-		return passes()
+		if !passes() {
+			return false
+		}
+		a.drainState.setFaulty(false) // now, because a listener that sends its clients away says "not ready"
+		return true
 	}
 	d.customer.AnswerReadiness(ready)
 	d.partner.AnswerReadiness(ready)
@@ -107,7 +117,7 @@ var errLeaderless = ops.NewFault(phrase.New("check.leaderless"), phrase.New("che
 // checkLeader returns why this node follows no leader; nil: it does, or may in a moment.
 func (a *Agent) checkLeader() error {
 	if a.node.Led() || a.node.BetweenLeaders() {
-		return nil
+		return a.checkKeepsUp()
 	}
 	if a.member == nil {
 		return errLeaderless
@@ -117,6 +127,18 @@ func (a *Agent) checkLeader() error {
 		return errLeaderless
 	}
 	return onlyHere(phrase.New("check.not-connected", "n", uint32(leader)), phrase.New("check.do.network"))
+}
+
+// checkKeepsUp returns an error if this node is behind the leader, and other nodes can serve instead.
+func (a *Agent) checkKeepsUp() error {
+	if a.member == nil || !a.node.Health().PassedOver() {
+		return nil
+	}
+	following := a.node.LeaderSays() != nil
+	if following && !a.member.LeaderReport().Ready { // this node may be the only one that is in service
+		return nil
+	}
+	return onlyHere(phrase.New("check.behind"), phrase.New("check.do.keep-up"))
 }
 
 // judgedSilent reports whether the verdict says that the core has stopped answering. A short pause of the core is not failing.

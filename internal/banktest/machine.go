@@ -33,6 +33,8 @@ type Process struct {
 	Done     <-chan struct{} // closed when it has ended
 	ExitCode func() int      // once it has ended
 	Signal   func(syscall.Signal)
+	// SetFilter impairs the connections that the program opens, or has opened, to an address. Only a simulation has it.
+	SetFilter func(addr string, f Filter)
 }
 
 // Kill ends the process without letting it save or send anything, and waits.

@@ -18,6 +18,18 @@ type sockets struct {
 	listeners *sync.Map       // of all programs: *listener by address
 	alive     context.Context // its end closes them all
 	latency   time.Duration   // of each write to a connection that this program has dialled
+	filters   *sync.Map       // of the connections that this program dials: Filter by address
+}
+
+// Filter reports whether a write of so many bytes is lost; a dial counts as 0 bytes. It may sleep, to delay the write.
+type Filter func(size int) (lost bool)
+
+// filter returns what applies, at any time, to the connections that this program has dialled to an address.
+func (s sockets) filter(addr string) Filter {
+	return func(size int) bool {
+		f, ok := s.filters.Load(addr)
+		return ok && f.(Filter)(size)
+	}
 }
 
 // Listen opens an address such as 127.0.0.1:8080 or localhost:8080.
@@ -36,17 +48,22 @@ func (s sockets) Listen(addr string) (net.Listener, error) {
 }
 
 // DialContext connects to a listener, or is refused at once.
-func (s sockets) DialContext(_ context.Context, network, addr string) (net.Conn, error) {
+func (s sockets) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	at, _ := parseAddr(addr) // nobody listens at a wrong one
 	time.Sleep(s.latency)
+	lost := s.filter(addr)
+	if lost(0) {
+		<-ctx.Done()
+		return nil, &net.OpError{Op: "dial", Net: network, Addr: net.TCPAddrFromAddrPort(at), Err: os.ErrDeadlineExceeded}
+	}
 	found, _ := s.listeners.Load(at)
 	l, ok := found.(*listener)
 	if !ok || l.open.Err() != nil || s.alive.Err() != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Addr: net.TCPAddrFromAddrPort(at), Err: syscall.ECONNREFUSED}
 	}
 	there, back := newPipe(), newPipe()
-	client := s.adopt(&conn{in: back, out: there, addr: l.Addr(), latency: s.latency})
-	l.accepted <- l.owner.adopt(&conn{in: there, out: back, addr: l.Addr()})
+	client := s.adopt(&conn{in: back, out: there, addr: l.Addr(), latency: s.latency, lost: lost})
+	l.accepted <- l.owner.adopt(&conn{in: there, out: back, addr: l.Addr(), lost: lost})
 	return client, nil
 }
 
@@ -103,6 +120,7 @@ type conn struct {
 	in, out *pipe
 	addr    net.Addr
 	latency time.Duration
+	lost    Filter
 	disown  func() bool
 }
 
@@ -129,6 +147,9 @@ func (c *conn) Read(b []byte) (int, error) {
 
 func (c *conn) Write(b []byte) (n int, err error) {
 	time.Sleep(c.latency)
+	if c.lost(len(b)) {
+		return len(b), nil
+	}
 	p := c.out
 	p.update(func() {
 		if p.writerClosed {

@@ -42,7 +42,7 @@ func Simulate(t *testing.T, test func(Machine)) {
 			time.Sleep(time.Hour) // fasthttp's goroutines notice only after a sleep that they are not needed
 		})
 		// Without the latency, a client that repeats a request at once would keep time from passing.
-		test(&simulation{T: t, sockets: sockets{new(sync.Map), alive, time.Millisecond}, lastPort: 20000})
+		test(&simulation{T: t, sockets: sockets{new(sync.Map), alive, time.Millisecond, new(sync.Map)}, lastPort: 20000})
 	})
 }
 
@@ -64,7 +64,7 @@ func (s *simulation) Netbank(args ...string) (string, int) {
 	alive, end := context.WithCancel(s.alive)
 	defer end()
 	var out, diagnostics strings.Builder
-	code := commands.Run(args, sockets{s.listeners, alive, s.latency}.DialContext, &out, &diagnostics)
+	code := commands.Run(args, sockets{s.listeners, alive, s.latency, s.filters}.DialContext, &out, &diagnostics)
 	return out.String() + diagnostics.String(), code
 }
 
@@ -81,12 +81,13 @@ func (s *simulation) Start(log string, args ...string) *Process {
 	alive, disconnect := context.WithCancel(s.alive)
 	running, stop := context.WithCancel(s.alive)
 	command.BindTo(running, (*context.Context)(nil))
+	filters := new(sync.Map)
 	done, code := make(chan struct{}), 0
 	go func() {
 		defer close(done)
 		defer out.Close()
 		defer disconnect()
-		code = cli.Exit(args[0], command.Run(sockets{s.listeners, alive, 0}, slog.New(slog.NewJSONHandler(out, nil))), out)
+		code = cli.Exit(args[0], command.Run(sockets{s.listeners, alive, 0, filters}, slog.New(slog.NewJSONHandler(out, nil))), out)
 	}()
 	abort := func() {
 		out.Close()
@@ -96,7 +97,8 @@ func (s *simulation) Start(log string, args ...string) *Process {
 		<-done
 	}
 	s.Cleanup(abort)
-	return &Process{Output: log, Done: done, ExitCode: func() int { return code }, Signal: func(signal syscall.Signal) {
+	setFilter := func(addr string, f Filter) { filters.Store(addr, f) }
+	return &Process{Output: log, Done: done, SetFilter: setFilter, ExitCode: func() int { return code }, Signal: func(signal syscall.Signal) {
 		if signal == syscall.SIGKILL {
 			s.undoWrites(cmp.Or(program.Bank.DataDir, program.Core.Dir), abort)
 		}

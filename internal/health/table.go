@@ -27,11 +27,15 @@ var table = []Row{
 	// A node's readiness.
 	row(CheckFailed, Warning, Node, "error.check-hangs"),
 	row("unresponsive", Warning, Node, "advice.unresponsive"),
-	row("no-leader", Warning, Node, "check.leaderless", "check.not-connected", "advice.start-coordinators", "quorum.electing"),
+	row("no-leader", Warning, Node, "check.leaderless", "check.not-connected", "node.cannot-connect", "advice.start-coordinators", "quorum.electing"),
+	row("node-behind", Warning, Node, "check.behind", "node.behind"),
+	row("node-unreachable", Warning, Node, "node.unreachable"),
+	row("leader-resigned", Warning, Node, "node.resigned"),
 	row("reads-stale", Warning, Node, "advice.reads"),
 	row("out-of-service", Note, Node, "check.drained", "check.standby", "check.stopping", "check.ports-closed"),
 
 	// Its machine.
+	row("disk-slow", Warning, Node, "node.disk-slow"),
 	row("clock-wrong", Warning, Node, "clock.off", "clock.stopped"),
 	row("disk-nearly-full", Warning, Node, "advice.disk"),
 	row("disk-filling", Warning, Node, "advice.disk-tenth"),

@@ -1676,6 +1676,7 @@ func (x *Turn) GetAfterMs() uint32 {
 // Heartbeat is sent in both directions. A side that has received nothing for a while considers the connection lost.
 type Heartbeat struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
+	Health     *Health                `protobuf:"bytes,30,opt,name=health,proto3" json:"health,omitempty"` // only from a coordinator
 	Term       uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
 	Applied    uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"` // index of the last entry that the sender has applied
 	Leader     uint32                 `protobuf:"varint,3,opt,name=leader,proto3" json:"leader,omitempty"`   // as far as the sender knows; 0 if none. Only to nodes that look things up
@@ -1728,6 +1729,13 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
 	return file_stream_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Heartbeat) GetHealth() *Health {
+	if x != nil {
+		return x.Health
+	}
+	return nil
 }
 
 func (x *Heartbeat) GetTerm() uint64 {
@@ -5112,6 +5120,83 @@ func (x *Account) GetIban() string {
 	return ""
 }
 
+// Health says whether a coordinator keeps up with the journal.
+type Health struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	WriteUs       int64                  `protobuf:"varint,1,opt,name=write_us,json=writeUs,proto3" json:"write_us,omitempty"`          // how long an append to its log takes
+	Sick          bool                   `protobuf:"varint,2,opt,name=sick,proto3" json:"sick,omitempty"`                               // its disk is slow, or it is behind
+	Unfit         bool                   `protobuf:"varint,3,opt,name=unfit,proto3" json:"unfit,omitempty"`                             // it should not become the leader
+	Resigned      bool                   `protobuf:"varint,4,opt,name=resigned,proto3" json:"resigned,omitempty"`                       // it has given up the leadership lately
+	QuorumWell    bool                   `protobuf:"varint,5,opt,name=quorum_well,json=quorumWell,proto3" json:"quorum_well,omitempty"` // a quorum of the coordinators is not sick, according to the leader
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Health) Reset() {
+	*x = Health{}
+	mi := &file_stream_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Health) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Health) ProtoMessage() {}
+
+func (x *Health) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Health.ProtoReflect.Descriptor instead.
+func (*Health) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *Health) GetWriteUs() int64 {
+	if x != nil {
+		return x.WriteUs
+	}
+	return 0
+}
+
+func (x *Health) GetSick() bool {
+	if x != nil {
+		return x.Sick
+	}
+	return false
+}
+
+func (x *Health) GetUnfit() bool {
+	if x != nil {
+		return x.Unfit
+	}
+	return false
+}
+
+func (x *Health) GetResigned() bool {
+	if x != nil {
+		return x.Resigned
+	}
+	return false
+}
+
+func (x *Health) GetQuorumWell() bool {
+	if x != nil {
+		return x.QuorumWell
+	}
+	return false
+}
+
 var File_stream_proto protoreflect.FileDescriptor
 
 const file_stream_proto_rawDesc = "" +
@@ -5235,8 +5320,9 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\bR\bpasskeysJ\x04\b\x04\x10\x05\"9\n" +
 	"\x04Turn\x12\x16\n" +
 	"\x06places\x18\x01 \x01(\rR\x06places\x12\x19\n" +
-	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\xeb\x03\n" +
-	"\tHeartbeat\x12\x12\n" +
+	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\x9b\x04\n" +
+	"\tHeartbeat\x12.\n" +
+	"\x06health\x18\x1e \x01(\v2\x16.netbank.stream.HealthR\x06health\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x16\n" +
 	"\x06leader\x18\x03 \x01(\rR\x06leader\x12\x1f\n" +
@@ -5585,7 +5671,14 @@ const file_stream_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\x12\x14\n" +
 	"\x05label\x18\x03 \x01(\tR\x05label\x12\x12\n" +
-	"\x04iban\x18\x04 \x01(\tR\x04iban*C\n" +
+	"\x04iban\x18\x04 \x01(\tR\x04iban\"\x8a\x01\n" +
+	"\x06Health\x12\x19\n" +
+	"\bwrite_us\x18\x01 \x01(\x03R\awriteUs\x12\x12\n" +
+	"\x04sick\x18\x02 \x01(\bR\x04sick\x12\x14\n" +
+	"\x05unfit\x18\x03 \x01(\bR\x05unfit\x12\x1a\n" +
+	"\bresigned\x18\x04 \x01(\bR\bresigned\x12\x1f\n" +
+	"\vquorum_well\x18\x05 \x01(\bR\n" +
+	"quorumWell*C\n" +
 	"\x04Role\x12\x14\n" +
 	"\x10ROLE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10ROLE_COORDINATOR\x10\x01\x12\x0f\n" +
@@ -5635,7 +5728,7 @@ func file_stream_proto_rawDescGZIP() []byte {
 }
 
 var file_stream_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
 var file_stream_proto_goTypes = []any{
 	(Role)(0),             // 0: netbank.stream.Role
 	(Kind)(0),             // 1: netbank.stream.Kind
@@ -5691,6 +5784,7 @@ var file_stream_proto_goTypes = []any{
 	(*Money)(nil),         // 51: netbank.stream.Money
 	(*Passkey)(nil),       // 52: netbank.stream.Passkey
 	(*Account)(nil),       // 53: netbank.stream.Account
+	(*Health)(nil),        // 54: netbank.stream.Health
 }
 var file_stream_proto_depIdxs = []int32{
 	5,  // 0: netbank.stream.Frame.messages:type_name -> netbank.stream.Message
@@ -5724,45 +5818,46 @@ var file_stream_proto_depIdxs = []int32{
 	9,  // 28: netbank.stream.Answered.next:type_name -> netbank.stream.Call
 	15, // 29: netbank.stream.Levels.line:type_name -> netbank.stream.Line
 	16, // 30: netbank.stream.Line.turns:type_name -> netbank.stream.Turn
-	21, // 31: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
-	20, // 32: netbank.stream.Heartbeat.grant_ages:type_name -> netbank.stream.GrantAge
-	18, // 33: netbank.stream.Heartbeat.steps:type_name -> netbank.stream.Steps
-	19, // 34: netbank.stream.Steps.passwords:type_name -> netbank.stream.Step
-	19, // 35: netbank.stream.Steps.messages:type_name -> netbank.stream.Step
-	22, // 36: netbank.stream.Attendance.turned_away:type_name -> netbank.stream.Places
-	22, // 37: netbank.stream.Attendance.asleep:type_name -> netbank.stream.Places
-	24, // 38: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
-	29, // 39: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
-	51, // 40: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
-	33, // 41: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
-	3,  // 42: netbank.stream.Ask.what:type_name -> netbank.stream.What
-	35, // 43: netbank.stream.Ask.search:type_name -> netbank.stream.Search
-	37, // 44: netbank.stream.Ask.days:type_name -> netbank.stream.Days
-	36, // 45: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
-	27, // 46: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
-	49, // 47: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
-	32, // 48: netbank.stream.Told.access:type_name -> netbank.stream.Access
-	27, // 49: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
-	39, // 50: netbank.stream.Told.place:type_name -> netbank.stream.Place
-	50, // 51: netbank.stream.Told.block:type_name -> netbank.stream.Block
-	28, // 52: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
-	43, // 53: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
-	32, // 54: netbank.stream.Touch.access:type_name -> netbank.stream.Access
-	47, // 55: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
-	48, // 56: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
-	45, // 57: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
-	51, // 58: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
-	50, // 59: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
-	53, // 60: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
-	52, // 61: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
-	51, // 62: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
-	30, // 63: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
-	31, // 64: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
-	65, // [65:65] is the sub-list for method output_type
-	65, // [65:65] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	54, // 31: netbank.stream.Heartbeat.health:type_name -> netbank.stream.Health
+	21, // 32: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
+	20, // 33: netbank.stream.Heartbeat.grant_ages:type_name -> netbank.stream.GrantAge
+	18, // 34: netbank.stream.Heartbeat.steps:type_name -> netbank.stream.Steps
+	19, // 35: netbank.stream.Steps.passwords:type_name -> netbank.stream.Step
+	19, // 36: netbank.stream.Steps.messages:type_name -> netbank.stream.Step
+	22, // 37: netbank.stream.Attendance.turned_away:type_name -> netbank.stream.Places
+	22, // 38: netbank.stream.Attendance.asleep:type_name -> netbank.stream.Places
+	24, // 39: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
+	29, // 40: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
+	51, // 41: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
+	33, // 42: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
+	3,  // 43: netbank.stream.Ask.what:type_name -> netbank.stream.What
+	35, // 44: netbank.stream.Ask.search:type_name -> netbank.stream.Search
+	37, // 45: netbank.stream.Ask.days:type_name -> netbank.stream.Days
+	36, // 46: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
+	27, // 47: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
+	49, // 48: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
+	32, // 49: netbank.stream.Told.access:type_name -> netbank.stream.Access
+	27, // 50: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
+	39, // 51: netbank.stream.Told.place:type_name -> netbank.stream.Place
+	50, // 52: netbank.stream.Told.block:type_name -> netbank.stream.Block
+	28, // 53: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
+	43, // 54: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
+	32, // 55: netbank.stream.Touch.access:type_name -> netbank.stream.Access
+	47, // 56: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
+	48, // 57: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
+	45, // 58: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
+	51, // 59: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
+	50, // 60: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
+	53, // 61: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
+	52, // 62: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
+	51, // 63: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
+	30, // 64: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
+	31, // 65: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
+	66, // [66:66] is the sub-list for method output_type
+	66, // [66:66] is the sub-list for method input_type
+	66, // [66:66] is the sub-list for extension type_name
+	66, // [66:66] is the sub-list for extension extendee
+	0,  // [0:66] is the sub-list for field type_name
 }
 
 func init() { file_stream_proto_init() }
@@ -5799,7 +5894,7 @@ func file_stream_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_stream_proto_rawDesc), len(file_stream_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   50,
+			NumMessages:   51,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

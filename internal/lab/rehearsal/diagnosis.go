@@ -132,7 +132,7 @@ func causeOf(f verdict.Finding) Cause {
 			return Capacity
 		}
 		return Core
-	case verdict.NoQuorum, verdict.NoLeader, verdict.ClockWrong, verdict.Maintenance, verdict.ClassClosed, verdict.BankFull, verdict.Held,
+	case verdict.NoQuorum, verdict.NoLeader, verdict.ClockWrong, verdict.Maintenance, verdict.ClassClosed, verdict.BankFull, verdict.Held, verdict.OwnDelay,
 		verdict.CoreUnreachable, verdict.CoreStopped, verdict.CoreSilent, verdict.CoreErrors, verdict.CoreDeclines, verdict.InDoubt:
 		return Failures
 	}

@@ -1,0 +1,53 @@
+package verdict
+
+const (
+	// delayedMillis is the delay of netbank's own from which on it can be the cause of anything.
+	delayedMillis = 200
+	// stalledMillis is that from which on grants expire before they are sent, so that the core is hardly asked.
+	stalledMillis = 1000
+	// delayEcho is for how many seconds after a delay the payments end that it has held up.
+	delayEcho = 5
+)
+
+// attribute corrects a finding that blames the core for netbank's own delay. A seat is taken, and a payment is timed, from
+// before its grant is committed. So slow commits look like a slow, full or silent core.
+func (j *judge) attribute(f Finding) Finding {
+	seconds := max(f.Seconds, shortWindow)
+	w := j.all.last(seconds, j.now)
+	longest := j.all.last(seconds+shortWindow, j.now).longestDelay()
+	var own bool
+	switch f.Cause {
+	case CoreSilent:
+		own = w.tail(few).longestDelay() >= stalledMillis
+	case CoreErrors:
+		own = longest >= delayedMillis && 2*w.sum(func(s *Second) int { return s.NotSent }) > w.sum(faults)
+	case CoreSlow:
+		own = j.mostlyOwnTime(len(w))
+	case AtCapacity, AtCeiling, QueueLong, Unexplained:
+		own = j.lasted(func(s *Second) bool { return s.OwnMillis >= max(delayedMillis, s.LatencyMillis/4) })
+	}
+	if !own {
+		return f
+	}
+	return Finding{Level: f.Level, Cause: OwnDelay, Millis: longest}
+}
+
+// mostlyOwnTime reports whether the payments of the last seconds spent more of their time in netbank than in the core. Each
+// waits for the commit of its grant, and for another one before its outcome is proposed.
+func (j *judge) mostlyOwnTime(seconds int) bool {
+	var own, total int
+	for i := len(j.all) - seconds; i < len(j.all); i++ {
+		s := &j.all[i]
+		delay := j.all[:i+1].tail(delayEcho).longestDelay()
+		own += s.Timed * min(2*delay, s.LatencyMillis)
+		total += s.Timed * s.LatencyMillis
+	}
+	return 2*own > total
+}
+
+func (w window) longestDelay() (millis int) {
+	for i := range w {
+		millis = max(millis, w[i].OwnMillis)
+	}
+	return millis
+}

@@ -1,0 +1,39 @@
+package verdict
+
+import (
+	"testing"
+	"time"
+)
+
+func TestOwnDelayIsNotBlamedOnTheCore(t *testing.T) {
+	f := func(want Cause, commitMillis int, incident scene) {
+		t.Helper()
+		commits := func(_ *bank, s *Second, _ *Facts) { s.OwnMillis = commitMillis }
+		b := newBank(1)
+		b.stays(t, None, 60, healthy(20))
+		b.reaches(t, want, 15, healthy(20), commits, incident)
+		b.stays(t, want, 30, healthy(20), commits, incident)
+		b.reaches(t, None, 45, healthy(20))
+	}
+	notSent := func(_ *bank, s *Second, _ *Facts) {
+		s.Failed += 10
+		s.NotSent = 10
+	}
+	take3s := func(_ *bank, s *Second, _ *Facts) {
+		s.Slow = s.Timed
+		s.LatencyMillis = 3000
+	}
+	silent := fact(func(f *Facts) { f.CoreSilent = 10 * time.Second })
+
+	f(OwnDelay, 1400, notSent)
+	f(OwnDelay, 1400, take3s)
+	f(OwnDelay, 3000, silent)
+	f(OwnDelay, 600, lined(BottleneckCore))
+
+	f(None, 600, checked)
+	f(CoreErrors, 5, notSent) // its connections break
+	f(CoreErrors, 1400, answers91)
+	f(CoreSlow, 300, take3s)
+	f(CoreSilent, 300, silent)
+	f(AtCapacity, 5, lined(BottleneckCore))
+}
