@@ -121,6 +121,9 @@ func (t *trial) run(ctx context.Context, c *Command) (err error) {
 		length = max(length, pruneLength)
 	}
 	t.measure(ctx, length)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
 	return errors.Join(t.judge(), t.audit(ctx, earlier), t.rig.crashes())
 }
 
@@ -176,13 +179,11 @@ func (t *trial) begin(ctx context.Context) error {
 		return err
 	}
 	t.seen = observed{sick: members.Self, codes: t.codes}
-	if t.fault == blockedLog || t.fault == closedLog {
-		t.seen.coreWellFrom = recoveryMax // the core is restarted
+	if t.fault == blockedLog || t.fault == closedLog || t.fault == wrongClock {
+		t.seen.coreWellFrom = recoveryMax // the core or the nodes are restarted, and connect again
 	}
 	t.began = time.Now()
-	if t.fault != wrongClock { // the election of a cold start is no handover
-		t.askStatus(ctx, leader)
-	}
+	t.askStatus(ctx, leader)
 	return t.sicken(ctx, sick, leader)
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/frontend/ops"
 	"netbank/internal/health"
 	"netbank/internal/lab/harness"
 )
@@ -181,7 +182,12 @@ func (t *trial) startCold(ctx context.Context, wrong, leader *sickNode) error {
 	for _, n := range t.nodes {
 		n.Hold(false)
 	}
-	return harness.Poll(ctx, func() (bool, error) { return t.rig.cluster.Leads(ctx, leader.member), nil })
+	return harness.Poll(ctx, func() (bool, error) {
+		var s ops.Status
+		elected := t.rig.cluster.Leads(ctx, leader.member) && t.rig.cluster.At(leader.member).Get(ctx, "/api/v1/status", &s) == nil
+		t.seen.term = s.Term // this election is no handover
+		return elected, nil
+	})
 }
 
 // pipeBytesMax is more than a pipe holds.

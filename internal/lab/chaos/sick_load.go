@@ -16,9 +16,9 @@ import (
 // The load of a trial. Rates are per second.
 const (
 	debitRate       = 10
-	linkRate        = 2    // customers who link an account with a code from the gateway, and are then debited
-	mandatesPerNode = 4    // linked before the fault
-	attemptsMax     = 4096 // of one kind, under way at once
+	linkRate        = 2   // customers who link an account with a code from the gateway, and are then debited
+	mandatesPerNode = 4   // linked before the fault
+	attemptsMax     = 512 // of one kind, under way at once
 	smallCore       = `{"kind":"servers","servers":3,"debitMillis":40}`
 	tenfoldRate     = 750 // of what smallCore can do
 	probeEvery      = 500 * time.Millisecond
@@ -56,11 +56,12 @@ func (t *trial) measure(ctx context.Context, length time.Duration) {
 	rate := debitRate
 	if t.fault == tenfoldRush {
 		rate = tenfoldRate
+	} else { // in a rush, customers would still stand in line long after its end
+		all.Go(func() { t.offer(ctx, length, linkRate, t.link) })
 	}
 	all.Go(func() {
 		t.offer(ctx, length, rate, func(int) string { return t.mandates[t.load.rng.IntN(len(t.mandates))] })
 	})
-	all.Go(func() { t.offer(ctx, length, linkRate, t.link) })
 	all.Wait()
 }
 
@@ -80,7 +81,8 @@ func (t *trial) offer(ctx context.Context, length time.Duration, rate int, manda
 	first := time.Since(t.began)
 	for i := 0; ; i++ {
 		a := attempt{at: first + time.Duration(i)*time.Second/time.Duration(rate)}
-		if a.at >= length || !harness.Sleep(ctx, a.at-time.Since(t.began)) {
+		time.Sleep(a.at - time.Since(t.began)) // does not yield when it is late, so that a rush keeps its rate
+		if a.at >= length || ctx.Err() != nil {
 			return
 		}
 		ready := slices.DeleteFunc(slices.Clone(t.nodes), func(n *sickNode) bool { return !n.saysReady.Load() })
