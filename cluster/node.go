@@ -192,7 +192,7 @@ func (n *Node) applied(a replica.Applied) {
 		}
 		n.watch.changed(c, p)
 		n.metrics.changed(c)
-		if c.Mandate == journal.MandateRevoked { // a restore loses it, and operators must then be able to repeat it
+		if c.Mandate == journal.MandateRevoked && !a.Replayed { // a restore loses it, and operators must then be able to repeat it
 			n.logger.Info("a mandate was revoked", "mandate", c.Payment.String())
 		}
 	}

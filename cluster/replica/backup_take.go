@@ -85,12 +85,12 @@ func (r *Replica) roomForSnapshot() error {
 		return nil
 	}
 	need := r.snapshotNeeds()
-	free, _, err := r.diskSpace()
+	disk, err := r.diskSpace()
 	if err != nil {
 		return fmt.Errorf("replica: find out how much space is free for a backup: %w", err)
 	}
-	if free < need {
-		return fmt.Errorf("%w: %d MB are free under %s, but it may need %d; make room there, or ask another coordinator", ErrBackupRoom, free>>20, r.directory.path, need>>20)
+	if disk.free < need {
+		return fmt.Errorf("%w: %d MB are free under %s, but it may need %d; make room there, or ask another coordinator", ErrBackupRoom, disk.free>>20, r.directory.path, need>>20)
 	}
 	return nil
 }

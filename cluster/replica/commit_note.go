@@ -15,19 +15,19 @@ const (
 	// it what was committed, also in the logs of earlier versions: it can never be lowered, nor raised without a new Format.
 	EntriesInFlight = 2
 
-	// committedName is a file with the index of an entry that this node has applied (8 bytes), and its CRC-32C. Only
-	// ReplayDirectory reads it. An old index is true as well, so the file is never synced, and failures do not matter.
+	// committedName is a file with the index of an entry that this node has applied (8 bytes), and its CRC-32C.
+	// An old index is true as well, so the file is never synced, and failures do not matter.
 	committedName     = "committed"
 	committedInterval = 100 * time.Millisecond
 )
 
 // noteCommitted keeps that file up to date until Raft has stopped.
 func (r *Replica) noteCommitted() {
-	var noted uint64
+	noted := r.machine.appliedBefore
 	note := func() {
 		// After a snapshot from another node, the log may still have other entries with these numbers.
 		index := r.machine.applied.Load()
-		if index == noted || index <= r.snapshots.newest() {
+		if index <= noted || index <= r.snapshots.newest() {
 			return
 		}
 		f, err := os.OpenFile(filepath.Join(r.directory.path, committedName), os.O_WRONLY|os.O_CREATE, 0o600)
@@ -51,4 +51,10 @@ func readCommitted(dir string) uint64 {
 		return 0
 	}
 	return binary.BigEndian.Uint64(text)
+}
+
+// appliedBefore returns that index at the start, as far as the log reaches. Later entries are new, whatever the file says.
+func (r *Replica) appliedBefore() uint64 {
+	last, _ := r.disk.LastIndex() // openSnapshots has reported its error
+	return min(readCommitted(r.directory.path), last)
 }

@@ -124,6 +124,8 @@ type Applied struct {
 	Results []journal.Result
 	Changes []journal.Change
 	Batch   *journal.Batch
+	// Replayed says that this node had applied the entry before its start. After a crash, it is false for the last few of them.
+	Replayed bool
 }
 
 func (c Config) withDefaults() (Config, error) {

@@ -93,7 +93,7 @@ func (d *directory) snapshots() string { return filepath.Join(d.path, snapshotsN
 func (d *directory) close() error { return d.lock.Close() }
 
 func unwritable(path string, err error) error {
-	return fmt.Errorf("%w: %s: %w; check that the path is a directory on a disk with free space and that this user may write to it, or name another one", ErrUnwritable, path, err)
+	return fmt.Errorf("%w: %s: %w; check that the path is a directory on a disk with free space and inodes, and that this user may write to it, or name another one", ErrUnwritable, path, err)
 }
 
 // cannotWrite reports whether the disk was full or not writable. Such an error does not mean that its contents are

@@ -27,15 +27,17 @@ func (r *Replica) watchDisk() {
 
 // measureDisk updates what Stats says about the disk, and whether the log may grow for members that are behind.
 func (r *Replica) measureDisk() {
-	free, size, err := r.diskSpace()
+	disk, err := r.diskSpace()
 	if err != nil {
 		return
 	}
 	low := r.snapshotNeeds() + diskReserve
-	r.free.Store(free)
-	r.warn.Store(size / 10)
+	r.inodesFree.Store(disk.inodesFree)
+	r.inodesWarn.Store(disk.inodes / 10)
+	r.free.Store(disk.free)
+	r.warn.Store(disk.size / 10)
 	r.low.Store(low)
-	r.logFull.Store(free < 2*low || r.logBytes() > logBehindMax+2*r.snapshots.bytes())
+	r.logFull.Store(disk.free < 2*low || r.logBytes() > logBehindMax+2*r.snapshots.bytes())
 }
 
 // logBytes returns the size of the log on disk.
@@ -52,16 +54,25 @@ func (r *Replica) logBytes() (size int64) {
 // DiskNearlyFull reports whether the remaining space must be kept for payments. A small disk is always below DiskLow.
 func (s Stats) DiskNearlyFull() bool { return s.DiskFree < min(s.DiskLow, s.DiskWarn) }
 
-// diskSpace returns how many bytes this process may still write under the data directory, and the size of the disk. As in
-// the percentage of df, reserved blocks are no part of the size.
-func (r *Replica) diskSpace() (free, size int64, err error) {
+// diskUsage is a measurement of a file system.
+type diskUsage struct {
+	free       int64  // bytes that this process may still write
+	size       int64  // as in the percentage of df, reserved blocks are no part of it
+	inodes     uint64 // 0: there is no limit, as with Btrfs
+	inodesFree uint64
+}
+
+// diskSpace measures the file system of the data directory.
+func (r *Replica) diskSpace() (diskUsage, error) {
 	if r.cfg.DiskSpace != nil {
-		return r.cfg.DiskSpace()
+		free, size, err := r.cfg.DiskSpace()
+		return diskUsage{free: free, size: size}, err
 	}
 	var disk syscall.Statfs_t
-	err = syscall.Statfs(r.directory.path, &disk)
-	free = int64(disk.Bavail) * int64(disk.Bsize)
-	return free, free + int64(disk.Blocks-disk.Bfree)*int64(disk.Bsize), err
+	err := syscall.Statfs(r.directory.path, &disk)
+	free := int64(disk.Bavail) * int64(disk.Bsize)
+	used := int64(disk.Blocks-disk.Bfree) * int64(disk.Bsize)
+	return diskUsage{free: free, size: free + used, inodes: disk.Files, inodesFree: min(uint64(disk.Ffree), disk.Files)}, err
 }
 
 // snapshotNeeds returns how many bytes the next snapshot may take, together with the next file of the log. A snapshot

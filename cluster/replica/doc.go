@@ -21,7 +21,7 @@
 //	LOCK                  held (flock) by the process that has the directory open; holds its pid
 //	version               the format of the directory and the node it belongs to
 //	log/                  the Raft log in segments of 64 MiB, and its term and vote (wal-meta.db)
-//	committed             an entry that is known to be committed; only a hint for ReplayDirectory
+//	committed             an entry that is known to be committed; only a hint for ReplayDirectory and Applied.Replayed
 //	snapshots/<name>/     a finished snapshot: manifest, live, pebble/…; the newest two are kept, and those being sent
 //	snapshots/*.tmp       an unfinished snapshot; removed at the next start
 //	snapshots/damaged-*   a snapshot with wrong checksums, set aside for examination; one is kept

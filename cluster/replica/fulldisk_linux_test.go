@@ -88,3 +88,24 @@ func TestBackupThatCouldFillTheDiskIsRefused(t *testing.T) {
 	}
 	b.Close()
 }
+
+func TestStatsWarnBeforeInodesRunOut(t *testing.T) {
+	f := func(inodes string, files int, want bool) {
+		t.Helper()
+		dir := smallDisk(t, "2g,nr_inodes="+inodes)
+		for range files {
+			if _, err := os.MkdirTemp(dir, ""); err != nil {
+				t.Fatal(err)
+			}
+		}
+		cfg, _ := testConfig(t, filepath.Join(dir, "data"))
+		r := start(t, cfg)
+		r.measureDisk()
+		if s := r.Stats(); (s.InodesFree < s.InodesWarn) != want {
+			t.Errorf("%d of %s inodes are free, and %d are few", s.InodesFree, inodes, s.InodesWarn)
+		}
+	}
+	f("1000", 900, true)
+	f("1000", 800, false)
+	f("0", 900, false) // no limit
+}

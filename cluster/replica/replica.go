@@ -51,8 +51,9 @@ type Replica struct {
 	snapshotsTaken atomic.Uint64
 	snapshotFailed atomic.Pointer[error] // nil: the last one succeeded
 
-	free, low, warn atomic.Int64 // as in Stats
-	logFull         atomic.Bool  // the log must not grow any more for members that are behind
+	free, low, warn        atomic.Int64  // as in Stats
+	inodesFree, inodesWarn atomic.Uint64 // the same
+	logFull                atomic.Bool   // the log must not grow any more for members that are behind
 }
 
 // Open opens the data directory and starts Raft. An empty directory becomes what Config.Beginning says. Open does not
@@ -121,7 +122,7 @@ func (r *Replica) openParts(hooks testHooks) error {
 		dir: filepath.Join(r.directory.path, stateName), limits: r.cfg.Limits, size: r.cfg.storeSize(), logger: r.cfg.Logger,
 		snapshots: r.snapshots, failStop: r.failStop, fatal: r.fatal, onApplied: r.cfg.OnApplied, onInstalled: r.cfg.OnInstalled,
 		decoded: func(entry []byte) (*journal.Batch, bool) { return r.proposer.decoded(entry) },
-		grown:   r.grown, events: r.cfg.Events,
+		grown:   r.grown, events: r.cfg.Events, appliedBefore: r.appliedBefore(),
 	}
 	if r.snapshots.newest() == 0 {
 		if err := r.machine.start(); err != nil {
@@ -184,6 +185,7 @@ func (r *Replica) startRaft() error {
 	r.failStop.enter(running)
 	r.stopped.Go(func() { r.failStop.watch(r.unwatch) })
 	r.stopped.Go(r.runSnapshotter)
+	r.stopped.Go(r.runSnapshotRepair)
 	r.stopped.Go(r.watchDisk)
 	r.stopped.Go(r.noteCommitted)
 	if r.fenced != nil {
@@ -313,6 +315,11 @@ type Stats struct {
 	DiskFree int64
 	DiskLow  int64
 	DiskWarn int64 // a tenth of the disk
+	// InodesFree is how many more files the disk can hold, and InodesWarn a tenth of all. Both are 0 if it has no such limit.
+	InodesFree uint64
+	InodesWarn uint64
+	// SnapshotDamage is why this node cannot send its snapshot to others; nil: no damage is known.
+	SnapshotDamage error
 }
 
 // Stats returns the replica's figures. Unlike Raft's own Stats, it takes no lock that is held during input or output.
@@ -329,6 +336,7 @@ func (r *Replica) Stats() Stats {
 		Snapshots: r.snapshotsTaken.Load(), SnapshotPause: time.Duration(r.machine.paused.Load()), SnapshotError: failed,
 		Snapshotting: r.machine.pausing.Load(), WriteDelay: r.failStop.appends.delay(),
 		DiskFree: r.free.Load(), DiskLow: r.low.Load(), DiskWarn: r.warn.Load(),
+		InodesFree: r.inodesFree.Load(), InodesWarn: r.inodesWarn.Load(), SnapshotDamage: r.snapshots.knownDamage(),
 	}
 }
 

@@ -103,6 +103,8 @@ type streamReader struct {
 	left    int64         // bytes left of its content
 	buffer  *bufio.Reader // reads from open
 	ended   bool
+	checks  bool   // a damaged file is an error here already
+	sum     uint32 // of the current frame so far
 }
 
 func newStreamReader(dir string, files []file) *streamReader {
@@ -123,6 +125,7 @@ func (r *streamReader) Read(p []byte) (int, error) {
 		if r.left > 0 {
 			n, err := r.buffer.Read(p[:min(int64(len(p)), r.left)])
 			r.left -= int64(n)
+			r.sum = crc32.Update(r.sum, castagnoli, p[:n])
 			if n == 0 && err == io.EOF {
 				err = fmt.Errorf("%w: %s is shorter than its manifest says", errStream, r.files[r.next-1].Name)
 			}
@@ -144,6 +147,9 @@ func (r *streamReader) advance() error {
 		return io.EOF
 	}
 	if r.open != nil {
+		if f := r.files[r.next-1]; r.checks && r.sum != f.CRC {
+			return fmt.Errorf("the checksum of %s does not match", f.Name)
+		}
 		err := r.open.Close()
 		r.open = nil
 		r.pending = binary.BigEndian.AppendUint32(nil, r.files[r.next-1].CRC)
@@ -162,6 +168,7 @@ func (r *streamReader) advance() error {
 	r.next++
 	r.open, r.left, r.pending = open, f.Size, f.frameHead()
 	r.buffer.Reset(open)
+	r.sum = crc32.Checksum(r.pending, castagnoli)
 	return nil
 }
 

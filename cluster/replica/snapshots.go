@@ -40,6 +40,8 @@ type snapshots struct {
 	stop <-chan struct{}
 	// backingUp is true while a backup holds links to a snapshot's files.
 	backingUp atomic.Bool
+	damage    atomic.Pointer[snapshotDamage] // nil: none is known
+	repairDue chan struct{}                  // receives a token when damage is set
 
 	mu       sync.Mutex
 	kept     []manifest     // newest first
@@ -62,7 +64,7 @@ var _ raft.SnapshotStore = (*snapshots)(nil)
 // openSnapshots removes unfinished snapshots and reads the manifests of the others. A snapshot with an unreadable
 // manifest is returned with its index only, so that Open knows what it covered.
 func openSnapshots(path string, logger *slog.Logger) (s *snapshots, unreadable []manifest, err error) {
-	s = &snapshots{path: path, sync: (*os.File).Sync, failed: func(error) {}, readers: make(map[string]int)}
+	s = &snapshots{path: path, sync: (*os.File).Sync, failed: func(error) {}, readers: make(map[string]int), repairDue: make(chan struct{}, 1)}
 	entries, err := os.ReadDir(path)
 	if err != nil {
 		return nil, nil, fmt.Errorf("replica: read the snapshots: %w", err)
@@ -155,13 +157,7 @@ func (s *snapshots) verify(m manifest) error {
 	var readers errgroup.Group
 	readers.SetLimit(runtime.GOMAXPROCS(0))
 	for _, f := range m.Files {
-		readers.Go(func() error {
-			crc, err := sumFile(dir, f)
-			if err == nil && crc != f.CRC {
-				err = fmt.Errorf("the checksum of %s does not match", f.Name)
-			}
-			return err
-		})
+		readers.Go(func() error { return verifyFile(dir, f) })
 	}
 	if err := readers.Wait(); err != nil {
 		return err
@@ -174,6 +170,14 @@ func (s *snapshots) verify(m manifest) error {
 		return fmt.Errorf("there are %d files, but the manifest names %d", len(entries)+1, len(m.Files))
 	}
 	return nil
+}
+
+func verifyFile(dir string, f file) error {
+	crc, err := sumFile(dir, f)
+	if err == nil && crc != f.CRC {
+		err = fmt.Errorf("the checksum of %s does not match", f.Name)
+	}
+	return err
 }
 
 // takeVerified reports whether Open has just verified the snapshot. It does so only once.
@@ -276,12 +280,17 @@ func (o *openedSnapshot) Close() (err error) {
 
 // Open implements raft.SnapshotStore.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	if d := s.damage.Load(); d != nil && d.id == id {
+		return nil, nil, d.err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range s.kept {
 		if m.Meta.ID == id {
 			s.readers[id]++
-			return &m.Meta, &openedSnapshot{streamReader: newStreamReader(filepath.Join(s.path, id), m.Files), manifest: m, from: s}, nil
+			stream := newStreamReader(filepath.Join(s.path, id), m.Files)
+			stream.checks = true
+			return &m.Meta, &openedSnapshot{streamReader: stream, manifest: m, from: s}, nil
 		}
 	}
 	return nil, nil, fmt.Errorf("replica: there is no snapshot %s", id)
@@ -306,7 +315,7 @@ func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 }
 
 // known returns the CRC of a table if the newest snapshot contains the same file on disk. Tables never change, so only
-// new ones must be read.
+// new ones must be read. One that has changed nevertheless, even in size, must not get a checksum that hides the damage.
 func (s *snapshots) known(f file, info os.FileInfo) (uint32, bool) {
 	s.mu.Lock()
 	kept := s.kept
@@ -316,7 +325,7 @@ func (s *snapshots) known(f file, info os.FileInfo) (uint32, bool) {
 	}
 	newest := kept[0]
 	at, ok := slices.BinarySearchFunc(newest.Files[1:], f.Name, func(g file, name string) int { return strings.Compare(g.Name, name) })
-	if !ok || newest.Files[1+at].Size != f.Size {
+	if !ok {
 		return 0, false
 	}
 	other, err := os.Stat(filepath.Join(s.path, newest.Meta.ID, filepath.FromSlash(f.Name)))

@@ -182,6 +182,10 @@ func (r *Replica) Snapshot() error {
 	if r.machine.applied.Load() == r.snapshots.newest() {
 		return nil
 	}
+	return r.takeSnapshot()
+}
+
+func (r *Replica) takeSnapshot() error {
 	r.preflush()
 	err := r.raft.Snapshot().Error()
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {

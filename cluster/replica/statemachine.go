@@ -41,6 +41,8 @@ type stateMachine struct {
 	decoded func(entry []byte) (*journal.Batch, bool)
 	// grown is called with the size of the log after the newest snapshot. It must not block.
 	grown func(bytes int64)
+	// appliedBefore is the last entry that is known to have been applied before this start.
+	appliedBefore uint64
 
 	applied atomic.Uint64 // index of the last entry applied or restored
 	bytes   atomic.Int64  // size of the log since the last snapshot was started
@@ -117,7 +119,7 @@ func (s *stateMachine) Apply(entry *raft.Log) any {
 	_ = s.failStop.end(slot, true, nil)
 	s.appendEvents(s.applied.Load(), entry.Index, s.journal.Events())
 	s.applied.Store(entry.Index)
-	s.onApplied(Applied{Index: entry.Index, Term: entry.Term, Stamp: stamp, Results: results, Changes: changes, Batch: batch})
+	s.onApplied(Applied{Index: entry.Index, Term: entry.Term, Stamp: stamp, Results: results, Changes: changes, Batch: batch, Replayed: entry.Index <= s.appliedBefore})
 	s.grown(s.bytes.Add(int64(len(entry.Data)) + entryOverhead))
 	*r = response{entry.Term, results, changes}
 	if wanted {

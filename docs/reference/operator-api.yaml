@@ -2893,6 +2893,9 @@ components:
             warnBytes: {type: integer, description: "A tenth of the disk. With less free space, there is advice."}
             lowBytes: {type: integer, description: "With less free space than this, the node may soon stop."}
             snapshotError: {type: string, description: Why the last snapshot of the journal failed; missing if it succeeded.}
+            snapshotDamage: {type: string, description: Why the node cannot send its snapshot to others; missing if no damage is known.}
+            freeInodes: {type: integer, description: "How many more files the disk can hold; missing if none, or if it has no such limit."}
+            warnInodes: {type: integer, description: "A tenth of all inodes. With fewer free ones, there is advice. Missing if the disk has no such limit."}
         classes:
           type: array
           items:

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"netbank/cluster/replica"
 	"netbank/internal/health"
 )
 
@@ -29,4 +30,39 @@ func TestANodeThatHangsKeepsItsLastConditions_AndASlowOneDoesNot(t *testing.T) {
 		time.AfterFunc(ReadDialTimeout+MissingAfter, func() { answers <- nil })
 		f()
 	})
+}
+
+func TestOnlyAtLeader_TakesConditionsWithoutAPhrase(t *testing.T) {
+	f := func(leaders, own Condition, want int) {
+		t.Helper()
+		if got := onlyAtLeader([]Condition{leaders}, []Condition{own}); len(got) != want {
+			t.Errorf("%+v are added, want %d", got, want)
+		}
+	}
+	whole := health.New("advice.in-doubt")
+	bare := health.As(whole.Code, nil)
+	f(whole, bare, 1)
+	f(bare, whole, 1)
+	f(bare, bare, 0)
+	f(whole, whole, 0)
+}
+
+func TestDisk_ConditionsOfInodesAndSnapshots(t *testing.T) {
+	f := func(s replica.Stats, want ...health.Code) {
+		t.Helper()
+		s.DiskFree = 4 << 30
+		s.DiskLow = 1 << 30
+		var got []health.Code
+		for _, c := range health.All(DiskStatusOf(&s).Phrases()) {
+			got = append(got, c.Code)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%v, want %v", got, want)
+		}
+	}
+	f(replica.Stats{}) // a file system that reports no inodes
+	f(replica.Stats{InodesFree: 100, InodesWarn: 100})
+	f(replica.Stats{InodesFree: 99, InodesWarn: 100}, "inodes-low")
+	f(replica.Stats{InodesFree: 0, InodesWarn: 100}, "inodes-low")
+	f(replica.Stats{SnapshotDamage: replica.ErrDamaged}, "snapshot-damaged")
 }

@@ -55,7 +55,10 @@ func DiskStatusOf(r *replica.Stats) *DiskStatus {
 	if r.DiskLow == 0 {
 		return nil
 	}
-	d := &DiskStatus{FreeBytes: r.DiskFree, LowBytes: r.DiskLow, WarnBytes: r.DiskWarn}
+	d := &DiskStatus{FreeBytes: r.DiskFree, LowBytes: r.DiskLow, WarnBytes: r.DiskWarn, FreeInodes: r.InodesFree, WarnInodes: r.InodesWarn}
+	if r.SnapshotDamage != nil {
+		d.SnapshotDamage = r.SnapshotDamage.Error()
+	}
 	if r.SnapshotError != nil {
 		d.SnapshotError = r.SnapshotError.Error()
 	}

@@ -51,12 +51,19 @@ func (s *nodeStatus) completeConditions(leader *Status) {
 // onlyAtLeader returns the conditions of the cluster that this node has not found, for example because it has no journal.
 func onlyAtLeader(leaders, own []Condition) (all []Condition) {
 	for _, c := range leaders {
-		found := slices.ContainsFunc(own, func(o Condition) bool { return o.Code == c.Code && c.Phrase.Is(o.Phrase.Key) })
+		found := slices.ContainsFunc(own, func(o Condition) bool { return o.Code == c.Code && keyOf(o.Phrase) == keyOf(c.Phrase) })
 		if c.Scope == health.Cluster && !found {
 			all = append(all, c)
 		}
 	}
 	return all
+}
+
+func keyOf(p *phrase.Phrase) string {
+	if p == nil {
+		return ""
+	}
+	return p.Key
 }
 
 func (s *nodeStatus) memberConditions() (all []Condition) {

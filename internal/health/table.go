@@ -40,6 +40,8 @@ var table = []Row{
 	row("disk-nearly-full", Warning, Node, "advice.disk"),
 	row("disk-filling", Warning, Node, "advice.disk-tenth"),
 	row("snapshot-failing", Warning, Node, "advice.snapshot"),
+	row("snapshot-damaged", Warning, Node, "advice.snapshot-damaged"),
+	row("inodes-low", Warning, Node, "advice.inodes"),
 	row("load-shedding", Warning, Node, "node.shedding"),
 	row("processors-contended", Warning, Node, "node.contention"),
 	row("log-lines-dropped", Warning, Node, "node.log-dropped"),

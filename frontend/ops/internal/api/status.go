@@ -171,6 +171,10 @@ type DiskStatus struct {
 	WarnBytes int64 `json:"warnBytes,omitempty"` // a tenth of the disk
 	// SnapshotError is why the last snapshot of the journal failed; empty if it succeeded.
 	SnapshotError string `json:"snapshotError,omitempty"`
+	// SnapshotDamage is why the node cannot send its snapshot to others; empty: no damage is known.
+	SnapshotDamage string `json:"snapshotDamage,omitempty"`
+	FreeInodes     uint64 `json:"freeInodes,omitempty"`
+	WarnInodes     uint64 `json:"warnInodes,omitempty"` // a tenth of all; 0: the file system has no limit
 }
 
 // Free returns the free space in words.
@@ -188,6 +192,12 @@ func (d *DiskStatus) Phrases() (all []*phrase.Phrase) {
 		all = append(all, phrase.New("advice.disk", "free", d.Free(), "needed", Megabytes(d.LowBytes)))
 	} else if d.FreeBytes < d.WarnBytes {
 		all = append(all, phrase.New("advice.disk-tenth", "free", d.Free()))
+	}
+	if d.FreeInodes < d.WarnInodes {
+		all = append(all, phrase.New("advice.inodes", "free", money.Grouped(int64(d.FreeInodes))))
+	}
+	if d.SnapshotDamage != "" {
+		all = append(all, phrase.New("advice.snapshot-damaged", "error", phrase.Untranslated(d.SnapshotDamage)))
 	}
 	if d.SnapshotError != "" {
 		all = append(all, phrase.New("advice.snapshot", "error", phrase.Untranslated(d.SnapshotError)))
