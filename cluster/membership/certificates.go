@@ -12,12 +12,15 @@ import (
 )
 
 // renew issues a member's next certificate. A coordinator whose address has changed reports the new one with it.
-func (mb *Member) renew(_ context.Context, r peer.Renewal) (peer.Granted, error) {
+func (mb *Member) renew(ctx context.Context, r peer.Renewal) (peer.Granted, error) {
 	n := mb.node.Load()
 	if n == nil {
 		return peer.Granted{}, peer.ErrUnavailable
 	}
 	if known := n.Membership().Node(r.From.Node); known != nil && r.From.Role == peer.Coordinator && r.Addr != "" && r.Addr != known.Address {
+		if err := mb.refuseTakeover(ctx, r.From); err != nil {
+			return peer.Granted{}, err
+		}
 		if err := mb.recordAddress(r.From.Node, r.Addr); err != nil {
 			return peer.Granted{}, fmt.Errorf("%w (%w)", peer.ErrUnavailable, err)
 		}

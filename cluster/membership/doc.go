@@ -13,6 +13,7 @@
 //	leader_transfer.go  a leader that stops or is drained hands over
 //	liveness.go         which nodes are up; workers that stay down are removed
 //	certificates.go     issue and renewal of nodes' certificates
+//	duplicate.go        a copy of a coordinator does not get its address
 //	ca_rotation.go      replacement of the CA in three commits
 //	report*.go          status reports between the leader and its followers
 //	status.go           the list of nodes for operators

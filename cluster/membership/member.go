@@ -90,6 +90,9 @@ func Open(ctx context.Context, c Config) (*Member, error) {
 	mb.role = mb.id.credentials.Subject().Role
 	mb.members.Store(mb.id.List)
 	mb.stored.Store(mb.id.credentials)
+	if err := mb.refuseCopy(ctx); err != nil {
+		return nil, err
+	}
 	var err error
 	addr := c.PeerAddr
 	if mb.Worker() {
@@ -204,6 +207,19 @@ func (mb *Member) noteDialResult(err error) {
 	}
 }
 
+// probe connects to a coordinator only to learn who answers, and whether it admits this node.
+func probe(ctx context.Context, from *peer.Port, node journal.NodeID) (peer.Peer, error) {
+	conn, err := from.Dial(ctx, node, peer.ALPNStream)
+	if err != nil {
+		return peer.Peer{}, err
+	}
+	defer conn.Close()
+	return conn.Peer(), nil
+}
+
+// isRemoved reports whether the others refuse this node because it is no longer a member.
+func (mb *Member) isRemoved() bool { return mb.removed.Load() && !mb.node.Load().Led() }
+
 // serveStream serves a connection from another node.
 func (mb *Member) serveStream(who peer.Peer, conn net.Conn) {
 	n := mb.node.Load()
@@ -243,7 +259,7 @@ func (mb *Member) CheckJoined() error {
 	if n == nil {
 		return phrase.Error("node.opening")
 	}
-	if mb.removed.Load() && !n.Led() {
+	if mb.isRemoved() {
 		return ErrRemoved
 	}
 	if mb.Worker() {

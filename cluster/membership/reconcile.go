@@ -10,6 +10,7 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
+	"netbank/cluster/peer"
 	"netbank/cluster/replica"
 	"netbank/internal/dialer"
 )
@@ -18,6 +19,8 @@ import (
 const (
 	// pollEvery is the time between two reads of the members in the journal.
 	pollEvery = 100 * time.Millisecond
+	// removalCheckEvery is how often a coordinator without a leader asks whether it is still a member.
+	removalCheckEvery = time.Second
 	// reconcileEvery is the time between two rounds in which the leader makes Raft's voters match the members in the
 	// journal.
 	reconcileEvery = time.Second
@@ -37,6 +40,7 @@ func (mb *Member) Run(ctx context.Context, local func(*cluster.Status) LocalStat
 		all.Go(func() { mb.watchLeader(ctx) })
 	} else {
 		all.Go(func() { mb.watchJournal(ctx) })
+		all.Go(func() { mb.watchRemoval(ctx) })
 		all.Go(func() { mb.runLeaderTasks(ctx) })
 	}
 	if own := mb.members.Load().find(mb.ID()); own != nil && own.Addr != mb.config.PeerAdvertise {
@@ -108,6 +112,33 @@ func (mb *Member) watchJournal(ctx context.Context) {
 			mb.logger.Warn("the cluster's list of members cannot be stored yet; trying again", "version", m.Version, "error", err)
 		}
 	}
+}
+
+// watchRemoval asks the other coordinators while this one has no leader, because a removal never reaches the journal of a node
+// that was down. One refusal is enough: a coordinator that admits this node may have missed the removal too.
+func (mb *Member) watchRemoval(ctx context.Context) {
+	periodic.Run(ctx.Done(), removalCheckEvery, func() {
+		if mb.node.Load().Led() {
+			mb.removed.Store(false)
+			return
+		}
+		admitted := false
+		for _, m := range mb.members.Load().coordinators(0) {
+			if m.Node == mb.ID() {
+				continue
+			}
+			switch _, err := probe(ctx, mb.port, m.Node); {
+			case errors.Is(err, peer.ErrRemoved):
+				mb.removed.Store(true)
+				return
+			case err == nil:
+				admitted = true
+			}
+		}
+		if admitted {
+			mb.removed.Store(false)
+		}
+	})
 }
 
 // applyMembers stores the members of the journal as this node's own list.

@@ -77,6 +77,9 @@ func (mb *Member) Nodes() ([]NodeStatus, error) {
 	for i, m := range coordinators {
 		mb.addOneWayFault(&all[i], m)
 	}
+	if mb.isRemoved() {
+		return all, classify(replica.ErrNotMember, ErrRemoved)
+	}
 	return all, r.Waiting()
 }
 

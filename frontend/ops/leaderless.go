@@ -11,6 +11,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
+	"netbank/cluster/replica"
 	"netbank/frontend/ops/internal/api"
 )
 
@@ -30,6 +31,7 @@ const LeaderlessReadTimeout = 950 * time.Millisecond
 type quorumCheck struct {
 	voters  int
 	missing []Missing
+	removed bool // this node is no member, so the others refuse it and are not missing
 	at      time.Time
 }
 
@@ -39,7 +41,10 @@ func (p *port) checkQuorum() quorumCheck {
 		return *last
 	}
 	quorum, _, _ := p.quorumProbe.call(func() (quorum quorumCheck) {
-		nodes, _ := p.Cluster.Nodes() // the list is valid with an error too
+		nodes, err := p.Cluster.Nodes() // the list is valid with an error too
+		if errors.Is(err, replica.ErrNotMember) {
+			return quorumCheck{removed: true}
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), MissingAfter)
 		defer cancel()
 		silent := make([]bool, len(nodes))
@@ -91,6 +96,9 @@ func (c quorumCheck) needed() int { return c.voters/2 + 1 - (c.voters - len(c.mi
 
 // finding says why there is no leader.
 func (c quorumCheck) finding() *phrase.Phrase {
+	if c.removed {
+		return phrase.New("quorum.removed")
+	}
 	text := phrase.New("quorum.reached", "up", c.voters-len(c.missing), "voters", c.voters, "majority", c.voters/2+1)
 	var names []*phrase.Phrase
 	for _, m := range c.missing {
@@ -107,6 +115,9 @@ func (c quorumCheck) finding() *phrase.Phrase {
 
 // remedy says what to do first.
 func (c quorumCheck) remedy() *phrase.Phrase {
+	if c.removed {
+		return phrase.New("remedy.removed")
+	}
 	if c.needed() <= 0 {
 		return phrase.New("remedy.election")
 	}

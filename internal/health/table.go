@@ -33,6 +33,7 @@ var table = []Row{
 	row("leader-resigned", Warning, Node, "node.resigned"),
 	row("reads-stale", Warning, Node, "advice.reads"),
 	row("out-of-service", Note, Node, "check.drained", "check.standby", "check.stopping", "check.ports-closed"),
+	row("node-removed", Warning, Node, "node.removed"),
 
 	// Its machine.
 	row("disk-slow", Warning, Node, "node.disk-slow"),
