@@ -8,7 +8,7 @@ import (
 	"netbank/cluster/phrase"
 )
 
-// clock makes the journal's stamps. The first stamp is the journal's last one or the wall clock, whichever is later.
+// clock makes the journal's stamps. The first stamp is the journal's last one or the clocks' vote, whichever is later.
 // From then on, stamps advance with monotonic time only, also from one leader to the next, so setting a machine's clock
 // affects no expiry and no lock. The wall clock is only compared: if the two differ by more than ClockDeviationMax, an
 // operator must look. Monotonic time stands still while the machine is suspended, so that time is added.
@@ -18,9 +18,11 @@ type clock struct {
 	acceptedBefore time.Duration // deviation that an operator had accepted before this process began
 	added          int64         // suspended time that base contains, in ms; only the leader loop uses it
 	// known says that the stamps continue those of a leader, either this node or one that it has followed. Then the
-	// wall clock no longer determines them. A leader does not know the time if all nodes were down and its wall clock is
-	// behind the journal: no clock has told it for how long.
+	// wall clock no longer determines them. A leader does not know the time if all nodes were down, the vote had no majority,
+	// and its wall clock is behind the journal: no clock has told it for how long.
 	known atomic.Bool
+	// unconfirmed says that no majority of clocks has shown the journal's time since all nodes were down.
+	unconfirmed atomic.Bool
 
 	base     atomic.Int64 // stamp at origin, in ms
 	origin   time.Time    // never changes; holds the monotonic reading
@@ -31,28 +33,60 @@ type clock struct {
 func (c *clock) elapsed() time.Duration { return time.Since(c.origin) }
 
 // start begins a leadership. Stamps continue those of the previous leader. If this process has followed none (because
-// all nodes were down), they start from the wall clock or from last, the journal's last stamp, whichever is later.
-//
-// Stamps lag by the time that heartbeats travel, and this would add up from leader to leader. So if the wall clock is
-// ahead by at most ClockYieldAt, start adopts it.
+// all nodes were down), they start from the time that a majority's clocks have reached, or without one from the wall
+// clock. They never start before last, the journal's last stamp.
 //
 // A journal's time that is ahead of the clocks stays ahead, whenever the nodes are restarted. So what an operator has
 // accepted of that stays accepted.
-func (c *clock) start(last journal.Millis, accept bool) {
+func (c *clock) start(last journal.Millis, accept bool, vote clockVote) {
 	c.addSuspended()
-	wall := c.wall().UnixMilli()
+	own := c.wall().UnixMilli()
+	wall := own
+	base, decided := vote.reached()
+	if decided {
+		wall = withoutLag(base+c.elapsed().Milliseconds(), own)
+	}
 	stamp := max(int64(last), wall)
-	if goesOn := max(int64(last), int64(c.now())); c.known.Load() && (wall < goesOn || wall > goesOn+ClockYieldAt.Milliseconds()) {
-		stamp = goesOn
+	if c.known.Load() {
+		stamp = withoutLag(max(int64(last), int64(c.now())), own)
 	}
 	c.base.Store(stamp - c.elapsed().Milliseconds())
 	switch {
 	case accept:
-		c.accepted.Store(wall - stamp)
+		c.accepted.Store(own - stamp)
 	case !c.known.Load():
 		c.accepted.Store(max(min(c.acceptedBefore.Milliseconds(), 0), wall-stamp))
 	}
+	if decided {
+		c.known.Store(true)
+	}
+	if vote.quorum > 0 {
+		c.unconfirmed.Store(!vote.agreed())
+	}
 	c.check()
+}
+
+// withoutLag returns wall if that is ahead of told by at most ClockYieldAt, and otherwise told. What other nodes tell lags
+// by the time that it travels, and this would add up from leader to leader.
+func withoutLag(told, wall int64) int64 {
+	if wall < told || wall > told+ClockYieldAt.Milliseconds() {
+		return told
+	}
+	return wall
+}
+
+// confirm reports whether a majority's clocks agree and are not behind the journal. If they are ahead, it takes their time.
+func (c *clock) confirm(vote clockVote) bool {
+	c.addSuspended()
+	base, _ := vote.reached()
+	ahead := base - c.accepted.Load() - c.base.Load()
+	if !vote.agreed() || ahead < -ClockYieldAt.Milliseconds() {
+		return false
+	}
+	c.base.Add(max(ahead, 0))
+	c.known.Store(true)
+	c.unconfirmed.Store(false)
+	return true
 }
 
 // adopt adopts the time of the leader that this node follows. Stamps arrive late by the time that they travelled. So

@@ -144,7 +144,9 @@ const (
 	IdempotencyKeysKept = 48 * time.Hour
 	NoticesKept         = 72 * time.Hour
 	pruneEvery          = time.Hour
-	pruneShortEvery     = time.Minute // while disk space is short
+	pruneFirstAfter     = 5 * time.Minute  // in a leadership
+	uptimeGapMax        = 10 * time.Second // between two ticks of a leader; a longer gap is downtime
+	pruneShortEvery     = time.Minute      // while disk space is short
 	expireEvery         = 500 * time.Millisecond
 )
 

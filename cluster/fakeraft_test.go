@@ -246,6 +246,10 @@ func (m *member) TransferLeadership(_ context.Context, to journal.NodeID) error 
 	return nil
 }
 
+func (m *member) Members() []replica.Member {
+	return []replica.Member{{Node: 1, Voter: true}, {Node: 2, Voter: true}, {Node: 3, Voter: true}}
+}
+
 func (m *member) LeadershipChanged() <-chan bool { return m.changed }
 
 func (m *member) Barrier(time.Duration) (uint64, error) {

@@ -61,6 +61,9 @@ type leader struct {
 	expiring        bool
 	pruned          gate.Time // last check of what is past its retention
 	pruning         bool
+	uptime          journal.Span // in which this node has led without a break
+	voting          bool         // see repeatClockVote
+	voted           gate.Time
 	sincePrune      int    // commands committed since the last Prune was queued
 	rangedIn        uint64 // the last term in which it was made sure that the journal has reached Config.ReferenceRange
 	holdOver        bool   // the journal was seen without a hold, so creates need not wait for its lock
@@ -350,8 +353,8 @@ func (l *leader) stepDown() {
 
 // establishLeadership opens the gate of a new leadership after a barrier of its term is applied. Before the first
 // grant, it gives a seat to every payment that may be inside the core.
-func (l *leader) establishLeadership(term uint64) {
-	if l.phase != starting || term != l.term {
+func (l *leader) establishLeadership(term uint64, vote clockVote) {
+	if l.phase != starting || term != l.term || vote.aborted {
 		return
 	}
 	var last journal.Millis
@@ -369,7 +372,7 @@ func (l *leader) establishLeadership(term uint64) {
 		})
 	})
 	l.n.resolver.inherit(open)
-	l.n.clock.start(last, l.n.cfg.AcceptClock)
+	l.startClock(last, vote)
 	l.betterSince, l.clockRight = 0, l.now
 	l.latency.reset(l.n.storedLatency())
 	config := l.gateConfig(found)
@@ -526,6 +529,7 @@ func (l *leader) tickCoarse() {
 	l.raiseReferenceRange()
 	l.startStatistics()
 	l.listFollowers()
+	l.repeatClockVote()
 	if l.n.clock.check(); !l.n.clock.stopped.Load() {
 		l.clockRight = l.now
 		l.n.clock.known.Store(true)

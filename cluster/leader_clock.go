@@ -8,13 +8,24 @@ import (
 	"netbank/cluster/stream/wire"
 )
 
+// startClock sets the time at which a leadership begins. last is the journal's last stamp.
+func (l *leader) startClock(last journal.Millis, vote clockVote) {
+	l.n.clock.start(last, l.n.cfg.AcceptClock, vote)
+	l.uptime = journal.Span{}
+	if l.n.clock.unconfirmed.Load() {
+		l.n.logger.Warn("no majority of the coordinators' clocks has confirmed the journal's time; check all clocks", "journal time", l.n.clock.now().Time())
+	}
+}
+
 // addTime adds the time to a heartbeat, if this node knows it. A leader sends the journal's time, and a follower the
 // deviation of its own clock from that.
 func (n *Node) addTime(h *wire.Heartbeat) {
+	unconfirmed := n.clock.unconfirmed.Load() // before the stamp, which a confirmation may advance
 	switch {
 	case !n.clock.known.Load():
 	case n.gateTerm.Load() == h.Term && h.Term != 0:
 		h.StampMs, h.AcceptedOffMs = int64(n.clock.now()), n.clock.accepted.Load()
+		h.TimeUnconfirmed = unconfirmed
 	default:
 		off := n.clock.off().Microseconds()
 		h.ClockOffUs = &off
@@ -27,6 +38,7 @@ func (l *leader) adoptLeaderTime(h *wire.Heartbeat) {
 		return
 	}
 	l.n.clock.adopt(journal.Millis(h.StampMs), h.AcceptedOffMs, l.forwarder.timeTerm != l.forwarder.term)
+	l.n.clock.unconfirmed.Store(h.TimeUnconfirmed)
 	l.forwarder.timeTerm = l.forwarder.term
 }
 

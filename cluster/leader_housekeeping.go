@@ -12,7 +12,7 @@ import (
 func (l *leader) housekeeping() {
 	if l.now-l.expired >= expireEvery && !l.expiring {
 		l.expire()
-		// On a disk that is running out, a shorter retention must not wait for the hour, which every election begins anew.
+		// On a disk that is running out, a shorter retention must not wait for the hour.
 		if s := l.n.log.Stats(); s.DiskFree < s.DiskWarn && l.now-l.pruned >= pruneShortEvery {
 			l.pruned = l.now - pruneEvery
 		}
@@ -47,7 +47,7 @@ func (l *leader) expire() {
 
 func (l *leader) prune() {
 	l.pruned = l.now
-	c := pruneCall(l.n.clock.now())
+	c := pruneCall(l.uptime)
 	l.pruning, l.sincePrune = true, 0
 	c.done = func(l *leader) {
 		l.pruning = false
@@ -67,10 +67,24 @@ func (l *leader) pacePruning(committed int) {
 	}
 }
 
+// pruneIfDue prunes at intervals that double from pruneFirstAfter to pruneEvery. Only a Prune tells the journal of the
+// uptime, so at least half of it counts even if leaders change often.
 func (l *leader) pruneIfDue() {
-	if l.now-l.pruned >= pruneEvery && !l.pruning {
+	l.extendUptime()
+	interval := min(max(l.pruned-l.started, pruneFirstAfter), pruneEvery)
+	if l.now-l.pruned >= interval && !l.pruning {
 		l.prune()
 	}
+}
+
+// extendUptime begins a new span after a time in which partners could not repeat their requests: the machine was suspended,
+// the journal's time has jumped, or the clock has stopped grants.
+func (l *leader) extendUptime() {
+	now := l.n.clock.now()
+	if int64(now-l.uptime.To) > uptimeGapMax.Milliseconds() || l.n.clock.stopped.Load() {
+		l.uptime.From = now
+	}
+	l.uptime.To = now
 }
 
 func expireCall(ids []journal.PaymentID) *call {
@@ -81,12 +95,14 @@ func expireCall(ids []journal.PaymentID) *call {
 	return internalCall(&journal.Command{Body: &command.Command_Expire{Expire: body}})
 }
 
-func pruneCall(stamp journal.Millis) *call {
-	before := func(kept time.Duration) int64 { return max(int64(stamp)-kept.Milliseconds(), 0) }
+func pruneCall(uptime journal.Span) *call {
+	before := func(kept time.Duration) int64 { return max(int64(uptime.To)-kept.Milliseconds(), 0) }
 	return internalCall(&journal.Command{Body: &command.Command_Prune{Prune: &command.Prune{
 		FinishedBeforeMs:    before(PaymentsKept),
 		IdempotencyBeforeMs: before(IdempotencyKeysKept),
 		OutboxBeforeMs:      before(NoticesKept),
 		ByRetention:         true,
+		UpFromMs:            int64(uptime.From),
+		UpToMs:              int64(uptime.To),
 	}}})
 }

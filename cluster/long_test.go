@@ -18,7 +18,7 @@ func TestPrune_DropsWhatIsPastItsRetention(t *testing.T) {
 		r.confirm(x)
 		unpaid := r.create()
 		time.Sleep(time.Hour / 2) // it expires
-		r.restartAfter(PaymentsKept - 150*time.Minute - time.Second)
+		r.idleFor(PaymentsKept - 150*time.Minute - time.Second)
 		time.Sleep(pruneEvery + time.Second) // the leader prunes, an hour before the retention ends
 		if p, _, _ := r.node.Payment(x.Payment); p.State != journal.StateSettled || p.Receipt || r.state(unpaid) != journal.StateExpired {
 			t.Errorf("before their retention has ended, the payments are %+v and %v", p, r.state(unpaid))

@@ -121,7 +121,7 @@ func open(cfg Config, openLog func(replica.Config) (Log, error)) (*Node, error) 
 	n.refunder, _ = cfg.Core.(Refunder)
 	n.clock.wall, n.clock.suspended, n.clock.origin = cfg.Wall, cfg.Suspended, time.Now()
 	n.clock.added, n.clock.acceptedBefore = cfg.Suspended().Milliseconds(), cfg.Excused
-	n.clock.start(0, false)
+	n.clock.start(0, false, clockVote{})
 	n.executions = make(chan execution)
 	n.coreCtx, n.coreCancel = context.WithCancel(context.Background())
 	n.coreStatus.Store(&CoreStatus{Reachable: true, Since: cfg.Wall()})
@@ -244,10 +244,11 @@ func (n *Node) goBarrier(term uint64) {
 		for {
 			got, err := n.log.Barrier(time.Second)
 			if err == nil && got == term {
+				vote := n.voteAfterColdStart()
 				if n.cfg.BeforeLeading != nil {
 					n.cfg.BeforeLeading(n)
 				}
-				n.inbox.do(func(l *leader) { l.establishLeadership(term) })
+				n.inbox.do(func(l *leader) { l.establishLeadership(term, vote) })
 				return
 			}
 			if now, leading := n.log.Leadership(); !leading || now != term {
@@ -394,6 +395,10 @@ func (n *Node) loseLeader() {
 // payment must not be refused because of Refused: the first one may be granted, and then "nothing was charged" would be
 // false.
 func (n *Node) Confirming(id journal.PaymentID) bool { return n.watch.outcomeAwaited(id) }
+
+// TimeUnconfirmed reports whether this node leads with a time that no majority of the coordinators' clocks has shown
+// since all nodes were down.
+func (n *Node) TimeUnconfirmed() bool { return n.Leading() && n.clock.unconfirmed.Load() }
 
 // RealTime returns the time of day, by the leader's clock. So it is right even if this machine's clock is not.
 func (n *Node) RealTime() time.Time { return n.TimeOf(n.Now()) }

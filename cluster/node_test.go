@@ -310,7 +310,7 @@ func TestPrune_DoesNotWaitAnHourOnADiskThatRunsOut(t *testing.T) {
 		r.boot()
 		old := r.create()
 		r.put(&journal.Command{Body: &command.Command_CancelPayment{CancelPayment: &command.CancelPayment{PaymentId: old.Payment[:]}}})
-		r.restartAfter(PaymentsKept + time.Hour)
+		r.idleFor(PaymentsKept + time.Hour)
 		for _, tenth := range []int64{0, 6 << 30} {
 			r.log.diskWarn.Store(tenth)
 			time.Sleep(2 * pruneShortEvery)
@@ -345,7 +345,7 @@ func TestPrune_KeepsUpWithABusyBankBetweenTicks(t *testing.T) {
 			}
 			return n
 		}
-		r.restartAfter(PaymentsKept + time.Hour)
+		r.idleFor(PaymentsKept + time.Hour)
 		for end := time.Now().Add(2 * pruneEvery); r.state(old[0]) != journal.StateNone && time.Now().Before(end); {
 			time.Sleep(coarseTick)
 		}

@@ -158,7 +158,8 @@ func (n *Node) serveReads(link *stream.Link, peer stream.Identity) error {
 	}
 	defer n.readServer.remove(r)
 	link.Beat(n.readHeartbeat)
-	if err := link.Welcome(stream.Welcomed{Term: n.highestTerm.Load(), Journal: journal.VersionNewest}); err == nil {
+	welcome := stream.Welcomed{Term: n.highestTerm.Load(), Journal: journal.VersionNewest, WallMillis: n.clock.wall().UnixMilli()}
+	if err := link.Welcome(welcome); err == nil {
 		n.metrics.readerStreams.Inc()
 		r.serve()
 	}

@@ -29,7 +29,7 @@ var commandTable = indexByBody(
 	row((*Command).GetAllowImport, (*Machine).allowImport, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetImportMandates, (*Machine).importMandates, VersionArchive, importMandatesNeeds, noSubject),
 	row((*Command).GetRevokeMandate, (*Machine).revokeMandate, VersionMandates, needsNothing, noSubject),
-	row((*Command).GetExpireMandates, (*Machine).expireMandates, VersionMandates, needsNothing, noSubject),
+	row((*Command).GetExpireMandates, (*Machine).expireMandates, VersionMandates, expireMandatesNeeds, noSubject),
 	row((*Command).GetExpress, (*Machine).express, VersionMandates, expressNeeds, ofExpress),
 
 	// Payments in doubt, and reconciliation.

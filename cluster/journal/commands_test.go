@@ -101,6 +101,8 @@ func TestVersions_DependOnTheFieldsThatAreSet(t *testing.T) {
 	f(&command.Reversed{RecheckMs: 1}, 14, 1)
 	f(&command.PutKey{PerPartner: true}, 14, 1)
 	f(&command.Prune{}, 14, 1)
+	f(&command.Prune{UpToMs: 1}, 24, 1)
+	f(&command.ExpireMandates{}, 24, 15)
 	f(&command.Contradiction{}, 14, 1)
 	f(&command.Contradiction{Outcome: command.Outcome_OUTCOME_REVERSED}, 14, 14)
 	f(&command.CloseContradictions{}, 20, 4)

@@ -401,6 +401,7 @@ const (
 	keyLastBackup  = 'B' // when the last backup was sent
 	keyRestore     = 'T' // a restoreMark
 	keySeats       = 'Z' // the core's unloaded latency, and the configured seats
+	keyUptime      = 'z' // when the bank has run
 	keyArchive     = 'A' // the journal's id, and where its archive is
 	keyDrill       = 'q' // empty value; the journal is that of a drill
 	keyMinute      = 'n' // + time: statistics of the whole bank

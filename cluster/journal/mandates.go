@@ -297,10 +297,15 @@ func (m *Machine) expireMandates(*command.ExpireMandates, *Result) {
 	if len(keys) == 0 {
 		return
 	}
+	keysFrom := m.storedUptime().before(PaymentsKeptMin)
 	for _, key := range keys {
 		id := MandateID(key[1+8:])
 		if slot, live := m.mandates.index[id]; live {
 			m.moveMandate(slot, MandateExpired, ByNobody)
+			continue
+		}
+		if m.version >= VersionUptime && id.Made() >= keysFrom && m.idTaken(id) { // after downtime, a repeated create still needs it
+			m.set(m.dueKey(m.now+day, id), nil)
 			continue
 		}
 		m.key = appendMandateKey(m.key[:0], id)

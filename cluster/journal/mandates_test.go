@@ -306,6 +306,7 @@ func TestEverythingIsBounded_Mandates(t *testing.T) {
 		t.Error("the revoked mandate is not due after exactly 120 days")
 	}
 	b.now++
+	b.must(Done, &command.Prune{ByRetention: true}) // a mandate stays for as long as its key may lead to it
 	b.must(Done, &command.ExpireMandates{})
 	if _, kept := b.m.Mandate(first); kept || b.m.MandatesDue(b.now) || len(b.m.MandatesOf(1)) != 2 {
 		t.Errorf("kept: %v; in force: %v", kept, b.m.MandatesOf(1))

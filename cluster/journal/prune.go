@@ -9,23 +9,29 @@ import (
 
 // prune drops records whose retention period is over, at most PruneRecords of each kind. TooMany means that there are
 // more: propose another Prune, with a new id.
+//
+// Every period counts uptime only, because idempotency keys go on four paths: pruneKeys drops those of creates, pruneLost
+// those of lost payments, and reduceToReceipts and prunePayments those of debits and refunds.
 func (m *Machine) prune(c *command.Prune, out *Result) {
-	latest := m.now - PruneAfter
-	finished := min(Millis(c.GetFinishedBeforeMs()), latest)
+	up := m.countUptime(c)
+	// byUptime moves a time of the command back by the downtime since.
+	byUptime := func(ms int64) Millis { return up.before(m.now - max(Millis(ms), 0)) }
+	latest := up.before(PruneAfter)
+	finished := min(byUptime(c.GetFinishedBeforeMs()), latest)
 	var more bool
 	if m.version >= VersionMandates && c.GetByRetention() {
 		kept := m.Retention()
-		finished = m.now - kept.Payments
+		finished = up.before(kept.Payments)
 		more = m.reduceToReceipts(finished)
-		more = m.prunePayments(m.now-kept.Receipts) || more
+		more = m.prunePayments(up.before(kept.Receipts)) || more
 	} else {
 		more = m.prunePayments(finished)
 	}
 	more = m.pruneContradictions(finished) || more
 	more = m.pruneLost(finished) || more
 	m.pruneDenials(finished)
-	more = m.pruneKeys(min(Millis(c.GetIdempotencyBeforeMs()), latest)) || more
-	more = m.pruneOutbox(Millis(c.GetOutboxBeforeMs())) || more
+	more = m.pruneKeys(min(byUptime(c.GetIdempotencyBeforeMs()), latest)) || more
+	more = m.pruneOutbox(byUptime(c.GetOutboxBeforeMs())) || more
 	if more {
 		out.Verdict = TooMany
 	}

@@ -32,7 +32,8 @@ const (
 	VersionRush       = 21 // a waiting confirmation outlives a newer sign-in and a later use of its factor; RecordSeats
 	VersionDecisions  = 22 // imports apply what has changed; blocks are a list; outdated requests are dropped; reset codes from support
 	VersionRestore    = 23 // drills are marked; a restore ends sessions and moves counters; lost payments are in doubt
-	VersionNewest     = VersionRestore
+	VersionUptime     = 24 // retention counts only the time in which the bank has run
+	VersionNewest     = VersionUptime
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
@@ -396,7 +397,12 @@ func referenceRangeNeeds(c *command.RaiseReferenceRange) versions {
 	return firstVersion
 }
 
+func expireMandatesNeeds(*command.ExpireMandates) versions { return effectiveFrom(VersionUptime) }
+
 func pruneNeeds(c *command.Prune) versions {
+	if c.GetUpToMs() != 0 {
+		return effectiveFrom(VersionUptime)
+	}
 	if c.GetByRetention() {
 		return effectiveFrom(VersionRestore)
 	}

@@ -59,6 +59,8 @@ type Welcomed struct {
 	Term    uint64
 	Levels  []uint64 // the load shedding state, one value for each class of calls
 	Journal uint32   // as in Identity
+	// WallMillis is the clock of the answering machine, in ms since 1970, for a node that reads. Earlier versions send 0.
+	WallMillis int64
 }
 
 // Knock is the client's side of the handshake: it introduces a node to the node that it has dialled, and waits for the
@@ -86,7 +88,7 @@ func Knock(conn net.Conn, who Identity, traffic *Traffic) (*Link, Welcomed, erro
 			err = fmt.Errorf("%w: the leader did not send its term", ErrHandshake)
 			break
 		}
-		return l, Welcomed{Term: w.Term, Levels: w.Levels.GetWords(), Journal: w.Journal}, nil
+		return l, Welcomed{Term: w.Term, Levels: w.Levels.GetWords(), Journal: w.Journal, WallMillis: w.WallMs}, nil
 	case *wire.Message_Elsewhere:
 		err = fmt.Errorf("%w: %s", ErrElsewhere, body.Elsewhere.Why)
 	default:
@@ -153,7 +155,7 @@ func (l *Link) first() (*wire.Message, error) {
 // Welcome accepts a node.
 func (l *Link) Welcome(w Welcomed) error {
 	return l.Send(&wire.Message{Body: &wire.Message_Welcome{Welcome: &wire.Welcome{
-		Version: l.version, Term: w.Term, Levels: &wire.Levels{Words: w.Levels}, Journal: w.Journal,
+		Version: l.version, Term: w.Term, Levels: &wire.Levels{Words: w.Levels}, Journal: w.Journal, WallMs: w.WallMillis,
 	}}})
 }
 

@@ -19,7 +19,7 @@ func (a *Agent) conditions() []health.Condition {
 		a.config.Log.Conditions(), a.nameServerConditions(),
 		coreConditions(a.link), riskConditions(a.risk.Load()), a.sheddingConditions(), a.contentionConditions(), proxyConditions(a.arrivals.listeners),
 		a.standbyConditions(), a.joinTokenConditions(), a.approvalConditions(), a.referenceRangeConditions(), a.driftConditions(),
-		a.journalConditions(),
+		a.journalConditions(), a.clockConditions(),
 	)
 }
 
@@ -57,6 +57,14 @@ func (a *Agent) driftConditions() []health.Condition {
 		return nil
 	}
 	return config.Drift(a.config.SettingChecksums(), a.member.LeaderReport().Checksums)
+}
+
+// clockConditions says that the journal's time may come from a wrong clock.
+func (a *Agent) clockConditions() []health.Condition {
+	if !a.node.TimeUnconfirmed() {
+		return nil
+	}
+	return []health.Condition{health.New("clock.unconfirmed")}
 }
 
 // referenceRangeConditions says that --reference-range is not in force, which its operator would not expect.

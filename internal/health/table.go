@@ -37,6 +37,7 @@ var table = []Row{
 
 	// Its machine.
 	row("disk-slow", Warning, Node, "node.disk-slow"),
+	row("clock-unconfirmed", Warning, Node, "clock.unconfirmed"),
 	row("clock-wrong", Warning, Node, "clock.off", "clock.stopped"),
 	row("disk-nearly-full", Warning, Node, "advice.disk"),
 	row("disk-filling", Warning, Node, "advice.disk-tenth"),

@@ -100,6 +100,15 @@ var disasterActs = map[string]func(*bank){
 	"drill":               (*bank).drill,
 }
 
+// clockActs befall all sequences of a bank. They come last, because the journal's time stays ahead, which ends locks early.
+var clockActs = map[string]func(*bank){
+	"cold-start:ahead":     (*bank).startWithClockAhead,
+	"cold-start:corrected": (*bank).startWithClockCorrected,
+}
+
+// wrongClock follows the ending in every other bank.
+const wrongClock = "debit:new pay:phone cold-start:ahead debit:again cold-start:corrected debit:again order:again pay:phone"
+
 // withDisaster adds a restore and its reconciliation to the steps of three banks in five, and the other disasterActs anywhere.
 func withDisaster(steps []string, number int) []string {
 	restores := []string{"restore:backup", "restore:until", "restore:archive"}
@@ -162,5 +171,9 @@ func draw(seed int) []string {
 			steps[rounds[i]] = a.name
 		}
 	}
-	return slices.Concat([]string{"link"}, withDisaster(steps, number), strings.Fields(ending))
+	steps = slices.Concat([]string{"link"}, withDisaster(steps, number), strings.Fields(ending))
+	if number%2 == 1 {
+		steps = append(steps, strings.Fields(wrongClock)...)
+	}
+	return steps
 }

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -114,9 +115,11 @@ func (b *bank) play(round int) {
 			return
 		}
 	}
-	if do := disasterActs[playing[0].step]; do != nil {
-		do(b)
-		return
+	for _, table := range []map[string]func(*bank){disasterActs, clockActs} {
+		if do := table[playing[0].step]; do != nil {
+			do(b)
+			return
+		}
 	}
 	for _, s := range playing {
 		s.succeeded[round] = s.take(s.step)
@@ -142,6 +145,28 @@ func (b *bank) restart() {
 	b.Backup()
 	b.Restart()
 	b.closeConnections()
+}
+
+// untilPruned is longer than a new leader waits before it prunes.
+const untilPruned = 5*time.Minute + 10*time.Second
+
+func (b *bank) startWithClockAhead() { b.coldStart("--clock-file=" + b.File("clock", "120h")) }
+
+func (b *bank) startWithClockCorrected() { b.coldStart("--accept-clock") }
+
+// coldStart cuts the power, starts the node with one more flag, and lets it prune. Partners repeat what a restore has lost.
+func (b *bank) coldStart(flag string) {
+	b.Node.Kill()
+	usual := b.Flags
+	b.Flags = append(slices.Clone(usual), flag)
+	b.Start()
+	b.Flags = usual
+	time.Sleep(untilPruned)
+	b.closeConnections()
+	b.each(func(s *sequence) {
+		maps.DeleteFunc(s.protections, func(_ string, p protection) bool { return !p.until.IsZero() })
+		s.repeatLost()
+	})
 }
 
 func (b *bank) closeConnections() {

@@ -5680,7 +5680,11 @@ type Prune struct {
 	OutboxBeforeMs      int64                  `protobuf:"varint,3,opt,name=outbox_before_ms,json=outboxBeforeMs,proto3" json:"outbox_before_ms,omitempty"`
 	// The journal's retention (PutRetention) takes the place of finished_before_ms, and granted payments leave receipts.
 	// Ignored before Batch.version 15.
-	ByRetention   bool `protobuf:"varint,4,opt,name=by_retention,json=byRetention,proto3" json:"by_retention,omitempty"`
+	ByRetention bool `protobuf:"varint,4,opt,name=by_retention,json=byRetention,proto3" json:"by_retention,omitempty"`
+	// The bank has run without a break between these stamps. Once a Prune has had them, only such spans count against any
+	// retention. Ignored before Batch.version 24.
+	UpFromMs      int64 `protobuf:"varint,5,opt,name=up_from_ms,json=upFromMs,proto3" json:"up_from_ms,omitempty"`
+	UpToMs        int64 `protobuf:"varint,6,opt,name=up_to_ms,json=upToMs,proto3" json:"up_to_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5741,6 +5745,20 @@ func (x *Prune) GetByRetention() bool {
 		return x.ByRetention
 	}
 	return false
+}
+
+func (x *Prune) GetUpFromMs() int64 {
+	if x != nil {
+		return x.UpFromMs
+	}
+	return 0
+}
+
+func (x *Prune) GetUpToMs() int64 {
+	if x != nil {
+		return x.UpToMs
+	}
+	return 0
 }
 
 // Contradiction records an answer of the core that does not agree with the payment's final state. It adds the payment
@@ -12223,12 +12241,15 @@ const file_journal_proto_rawDesc = "" +
 	"\x0eResumeWebhooks\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x03 \x01(\tR\boperator\"\xb6\x01\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\"\xee\x01\n" +
 	"\x05Prune\x12,\n" +
 	"\x12finished_before_ms\x18\x01 \x01(\x03R\x10finishedBeforeMs\x122\n" +
 	"\x15idempotency_before_ms\x18\x02 \x01(\x03R\x13idempotencyBeforeMs\x12(\n" +
 	"\x10outbox_before_ms\x18\x03 \x01(\x03R\x0eoutboxBeforeMs\x12!\n" +
-	"\fby_retention\x18\x04 \x01(\bR\vbyRetention\"\x87\x01\n" +
+	"\fby_retention\x18\x04 \x01(\bR\vbyRetention\x12\x1c\n" +
+	"\n" +
+	"up_from_ms\x18\x05 \x01(\x03R\bupFromMs\x12\x18\n" +
+	"\bup_to_ms\x18\x06 \x01(\x03R\x06upToMs\"\x87\x01\n" +
 	"\rContradiction\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x122\n" +

@@ -5284,6 +5284,16 @@ func (m *Prune) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.UpToMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.UpToMs))
+		i--
+		dAtA[i] = 0x30
+	}
+	if m.UpFromMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.UpFromMs))
+		i--
+		dAtA[i] = 0x28
+	}
 	if m.ByRetention {
 		i--
 		if m.ByRetention {
@@ -13070,6 +13080,12 @@ func (m *Prune) SizeVT() (n int) {
 	}
 	if m.ByRetention {
 		n += 2
+	}
+	if m.UpFromMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.UpFromMs))
+	}
+	if m.UpToMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.UpToMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -27608,6 +27624,44 @@ func (m *Prune) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.ByRetention = bool(v != 0)
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field UpFromMs", wireType)
+			}
+			m.UpFromMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.UpFromMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field UpToMs", wireType)
+			}
+			m.UpToMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.UpToMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

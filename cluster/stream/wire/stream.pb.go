@@ -811,7 +811,8 @@ type Welcome struct {
 	Version       uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
 	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
 	Levels        *Levels                `protobuf:"bytes,3,opt,name=levels,proto3" json:"levels,omitempty"`
-	Journal       uint32                 `protobuf:"varint,4,opt,name=journal,proto3" json:"journal,omitempty"` // as in Hello
+	Journal       uint32                 `protobuf:"varint,4,opt,name=journal,proto3" json:"journal,omitempty"`              // as in Hello
+	WallMs        int64                  `protobuf:"varint,23,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"` // only to a node that reads: the clock of the sender's machine, in ms since 1970
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -870,6 +871,13 @@ func (x *Welcome) GetLevels() *Levels {
 func (x *Welcome) GetJournal() uint32 {
 	if x != nil {
 		return x.Journal
+	}
+	return 0
+}
+
+func (x *Welcome) GetWallMs() int64 {
+	if x != nil {
+		return x.WallMs
 	}
 	return 0
 }
@@ -1690,8 +1698,9 @@ type Heartbeat struct {
 	SignIns    float64 `protobuf:"fixed64,9,opt,name=sign_ins,json=signIns,proto3" json:"sign_ins,omitempty"` // passwords that the sender can check per second; 0 if unknown. Only to the leader
 	// Only from the leader: how far the clocks of the machines are ahead of the journal's time, as an operator has
 	// accepted.
-	AcceptedOffMs int64       `protobuf:"zigzag64,10,opt,name=accepted_off_ms,json=acceptedOffMs,proto3" json:"accepted_off_ms,omitempty"`
-	Attendance    *Attendance `protobuf:"bytes,11,opt,name=attendance,proto3" json:"attendance,omitempty"` // only to the leader, once a second while there is a line
+	AcceptedOffMs   int64       `protobuf:"zigzag64,10,opt,name=accepted_off_ms,json=acceptedOffMs,proto3" json:"accepted_off_ms,omitempty"`
+	TimeUnconfirmed bool        `protobuf:"varint,23,opt,name=time_unconfirmed,json=timeUnconfirmed,proto3" json:"time_unconfirmed,omitempty"` // only from the leader: no majority of clocks has shown the journal's time since the cold start
+	Attendance      *Attendance `protobuf:"bytes,11,opt,name=attendance,proto3" json:"attendance,omitempty"`                                   // only to the leader, once a second while there is a line
 	// Only from a worker with a cache, to the node that it reads at: when this was sent, by the sender's own clock. The first
 	// one subscribes to Touched, and each is answered by one.
 	SentUs        int64       `protobuf:"varint,20,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`
@@ -1806,6 +1815,13 @@ func (x *Heartbeat) GetAcceptedOffMs() int64 {
 		return x.AcceptedOffMs
 	}
 	return 0
+}
+
+func (x *Heartbeat) GetTimeUnconfirmed() bool {
+	if x != nil {
+		return x.TimeUnconfirmed
+	}
+	return false
 }
 
 func (x *Heartbeat) GetAttendance() *Attendance {
@@ -5240,12 +5256,13 @@ const file_stream_proto_rawDesc = "" +
 	"\vincarnation\x18\x06 \x01(\x04R\vincarnation\x12!\n" +
 	"\fhighest_term\x18\a \x01(\x04R\vhighestTerm\x12\x14\n" +
 	"\x05reads\x18\b \x01(\bR\x05reads\x12\x18\n" +
-	"\ajournal\x18\t \x01(\rR\ajournal\"\x81\x01\n" +
+	"\ajournal\x18\t \x01(\rR\ajournal\"\x9a\x01\n" +
 	"\aWelcome\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12.\n" +
 	"\x06levels\x18\x03 \x01(\v2\x16.netbank.stream.LevelsR\x06levels\x12\x18\n" +
-	"\ajournal\x18\x04 \x01(\rR\ajournal\"E\n" +
+	"\ajournal\x18\x04 \x01(\rR\ajournal\x12\x17\n" +
+	"\awall_ms\x18\x17 \x01(\x03R\x06wallMs\"E\n" +
 	"\tElsewhere\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\rR\x04node\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x10\n" +
@@ -5320,7 +5337,7 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\bR\bpasskeysJ\x04\b\x04\x10\x05\"9\n" +
 	"\x04Turn\x12\x16\n" +
 	"\x06places\x18\x01 \x01(\rR\x06places\x12\x19\n" +
-	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\x9b\x04\n" +
+	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\xc6\x04\n" +
 	"\tHeartbeat\x12.\n" +
 	"\x06health\x18\x1e \x01(\v2\x16.netbank.stream.HealthR\x06health\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -5335,7 +5352,8 @@ const file_stream_proto_rawDesc = "" +
 	"\x05flows\x18\b \x01(\x04R\x05flows\x12\x19\n" +
 	"\bsign_ins\x18\t \x01(\x01R\asignIns\x12&\n" +
 	"\x0faccepted_off_ms\x18\n" +
-	" \x01(\x12R\racceptedOffMs\x12:\n" +
+	" \x01(\x12R\racceptedOffMs\x12)\n" +
+	"\x10time_unconfirmed\x18\x17 \x01(\bR\x0ftimeUnconfirmed\x12:\n" +
 	"\n" +
 	"attendance\x18\v \x01(\v2\x1a.netbank.stream.AttendanceR\n" +
 	"attendance\x12\x17\n" +

@@ -1,0 +1,162 @@
+package cluster
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/replica"
+	"netbank/cluster/stream"
+)
+
+const (
+	// clockVoteTimeout is how long a leader waits for the other coordinators' clocks, unless a majority agrees earlier.
+	clockVoteTimeout = 3 * time.Second
+	// clockVoteEvery is the pause between two votes while the journal's time is unconfirmed.
+	clockVoteEvery = 2 * time.Second
+	// anyClock lets every clock vote.
+	anyClock = math.MinInt64
+)
+
+// clockVote is what the coordinators' wall clocks say (rule 7). The zero value means that no vote was needed.
+type clockVote struct {
+	quorum  int
+	aborted bool // the node is closing, and must stamp nothing
+	// bases has what each clock with a vote showed at clock.origin, in ms, in ascending order. An answer's travel time
+	// only makes it earlier.
+	bases []int64
+}
+
+// reached returns the latest base that a majority has reached, or false if there are too few votes.
+func (v clockVote) reached() (base int64, ok bool) {
+	if v.quorum == 0 || len(v.bases) < v.quorum {
+		return 0, false
+	}
+	return v.bases[len(v.bases)-v.quorum], true
+}
+
+// agreed reports whether a majority shows the same time. Further votes then cannot move the result beyond their spread.
+func (v clockVote) agreed() bool {
+	for i := 0; v.quorum > 0 && i+v.quorum <= len(v.bases); i++ {
+		if v.bases[i+v.quorum-1]-v.bases[i] <= ClockYieldAt.Milliseconds() {
+			return true
+		}
+	}
+	return false
+}
+
+// memberLister is implemented by logs that have several members. *replica.Replica does.
+type memberLister interface {
+	Members() []replica.Member
+}
+
+// otherVoters returns the coordinators that count for a majority, except this node.
+func (n *Node) otherVoters() (others []journal.NodeID) {
+	log, ok := n.log.(memberLister)
+	if !ok || n.cfg.Dial == nil {
+		return nil
+	}
+	for _, m := range log.Members() {
+		if m.Voter && m.Node != n.executor.Node {
+			others = append(others, m.Node)
+		}
+	}
+	return others
+}
+
+// voteAfterColdStart holds a vote if this node is about to lead others and has no earlier leader's time to continue.
+// The whole journal must be applied. A clock that is further behind it than an operator has accepted has no vote.
+func (n *Node) voteAfterColdStart() clockVote {
+	if n.clock.known.Load() || len(n.otherVoters()) == 0 {
+		return clockVote{}
+	}
+	if n.cfg.AcceptClock {
+		return n.collectClocks(anyClock)
+	}
+	var last journal.Millis
+	n.log.View(func(m *journal.Machine) { last = m.Now() })
+	return n.collectClocks(int64(last) + min(n.clock.acceptedBefore.Milliseconds(), 0))
+}
+
+// collectClocks asks all voters until a majority agrees, all have answered, or the time is up. Clocks that show less than
+// earliest, in ms, have no vote. The leader dials, as Raft does, so it reaches the majority that has elected it.
+func (n *Node) collectClocks(earliest int64) clockVote {
+	ctx, cancel := context.WithTimeout(n.coreCtx, clockVoteTimeout)
+	defer cancel()
+	others := n.otherVoters()
+	voters := len(others) + 1
+	answers := make(chan int64, voters)
+	answers <- n.clock.wall().UnixMilli()
+	for _, node := range others {
+		n.start(func() { n.askClock(ctx, node, answers) })
+	}
+	vote := clockVote{quorum: voters/2 + 1}
+	for left := voters; left > 0 && !vote.agreed(); left-- {
+		select {
+		case wall := <-answers:
+			if wall > 0 && wall >= earliest {
+				vote.bases = append(vote.bases, wall-n.clock.elapsed().Milliseconds())
+				slices.Sort(vote.bases)
+			}
+		case <-ctx.Done():
+			return vote
+		case <-n.closing:
+			vote.aborted = true
+			return vote
+		}
+	}
+	return vote
+}
+
+// askClock tries until a coordinator tells its wall clock, in ms. The answer is 0 if its version does not tell.
+func (n *Node) askClock(ctx context.Context, node journal.NodeID, answers chan<- int64) {
+	for pause := leaderPollEvery; ctx.Err() == nil; pause = min(2*pause, dialBackoffMax) {
+		if wall, err := n.readClock(ctx, node); err == nil {
+			answers <- wall
+			return
+		}
+		if !n.sleep(pause) {
+			return
+		}
+	}
+}
+
+// readClock uses the handshake for lookups, which coordinators of all versions answer without a leader.
+func (n *Node) readClock(ctx context.Context, node journal.NodeID) (int64, error) {
+	conn, err := n.cfg.Dial(ctx, node)
+	if err != nil {
+		return 0, err
+	}
+	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	defer stop()
+	who := n.identity()
+	who.Reads = true
+	link, welcomed, err := stream.Knock(conn, who, &n.traffic)
+	if err != nil {
+		return 0, err
+	}
+	link.Close(ErrClosed)
+	link.Wait()
+	return welcomed.WallMillis, nil
+}
+
+// repeatClockVote goes on asking while the journal's time is unconfirmed. Of two clocks that disagree, the earlier one
+// wins, and it may be the wrong one. That shows once it is corrected or a missing coordinator is back.
+func (l *leader) repeatClockVote() {
+	if !l.n.clock.unconfirmed.Load() || l.voting || l.now-l.voted < clockVoteEvery {
+		return
+	}
+	term := l.term
+	l.voting = l.n.start(func() {
+		vote := l.n.collectClocks(anyClock)
+		l.n.inbox.do(func(l *leader) {
+			l.voting = false
+			l.voted = l.now
+			if l.phase == ready && l.term == term && l.n.clock.confirm(vote) {
+				l.n.logger.Info("a majority of the coordinators' clocks has confirmed the journal's time")
+			}
+		})
+	})
+}
