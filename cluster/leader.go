@@ -49,7 +49,7 @@ type leader struct {
 	parked   []*call // wait for a leader
 	urgent   queue
 	ordinary queue
-	inFlight int
+	commits  commitTimer
 	// packAfter is the earliest time for the next entry after one was not accepted.
 	packAfter gate.Time
 
@@ -89,7 +89,6 @@ type leader struct {
 	onIdle          []func(l *leader) // called after the next turn
 
 	health      healthState
-	commits     commitTimer
 	resignation resignation
 
 	transferState

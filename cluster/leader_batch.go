@@ -82,14 +82,13 @@ func (l *leader) proposeBatches() {
 	if l.now < l.packAfter {
 		return
 	}
-	for l.phase == ready && l.inFlight < EntriesInFlight && l.urgent.len()+l.ordinary.len() > 0 {
+	for l.phase == ready && l.commits.inFlight() < EntriesInFlight && l.urgent.len()+l.ordinary.len() > 0 {
 		calls, size := l.fillBatch()
 		if len(calls) == 0 {
 			continue
 		}
 		e := &entry{calls: calls, term: l.term, since: l.now}
 		e.future = l.n.log.Propose(l.encode(calls, size))
-		l.inFlight++
 		l.commits.start(l.now)
 		l.n.metrics.batch(len(calls), size)
 		l.n.committing <- e

@@ -58,7 +58,6 @@ func (n *Node) deliverResult(c *call, term uint64, r *journal.Result) {
 
 // committed handles an entry that has returned from Raft.
 func (l *leader) committed(e *entry) {
-	l.inFlight--
 	l.commits.stop(l.now, e.err == nil)
 	if e.err != nil {
 		l.packAfter = l.now + fineTick // Raft is busy or has no leader; proposing again at once would only spin

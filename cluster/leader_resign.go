@@ -15,6 +15,8 @@ import (
 const (
 	// slowCommit is the time for a commit from which on grants begin to miss their send-by.
 	slowCommit = SendByDefault / 2
+	// stalledCommit is the time for a commit that neither a snapshot nor a single write explains.
+	stalledCommit = 8 * time.Second
 	// betterBy is how many times as fast as the leader other nodes must be to count as better.
 	betterBy = 4
 	// How long the journal may be idle before an empty entry measures a slow node again. While commits are slow, such an
@@ -25,7 +27,7 @@ const (
 
 // resigner is implemented by logs whose leader can resign. *replica.Replica does.
 type resigner interface {
-	Members() []replica.Member
+	memberLister
 	SetUnfit(nodes []journal.NodeID)
 	Resign(ctx context.Context) error
 }
@@ -55,6 +57,8 @@ func (t *commitTimer) stop(now gate.Time, committed bool) {
 	}
 }
 
+func (t *commitTimer) inFlight() int { return len(t.proposed) }
+
 // delay returns HealthStatus.CommitDelay.
 func (t *commitTimer) delay(now gate.Time) time.Duration {
 	if len(t.proposed) == 0 {
@@ -70,8 +74,8 @@ type resignation struct {
 	doneIn uint64    // the term in which this node has resigned
 }
 
-// otherVoters sums up what a leader knows of the other voters.
-type otherVoters struct {
+// voterHealth sums up what a leader knows of the other voters.
+type voterHealth struct {
 	quorum       int
 	disconnected int             // have no stream to this node
 	writes       []time.Duration // of those that are well
@@ -80,7 +84,7 @@ type otherVoters struct {
 }
 
 // outpace reports whether a quorum without the leader writes much faster than a delay of the leader's.
-func (v *otherVoters) outpace(delay time.Duration) bool {
+func (v *voterHealth) outpace(delay time.Duration) bool {
 	faster := 0
 	for _, write := range v.writes {
 		if betterBy*write <= delay {
@@ -90,7 +94,7 @@ func (v *otherVoters) outpace(delay time.Duration) bool {
 	return faster >= v.quorum
 }
 
-func (l *leader) otherVoters(members []replica.Member) (v otherVoters) {
+func (l *leader) voterHealth(members []replica.Member) (v voterHealth) {
 	members = slices.DeleteFunc(members, func(m replica.Member) bool { return !m.Voter })
 	v.quorum = len(members)/2 + 1
 	for _, m := range members {
@@ -136,7 +140,7 @@ func (l *leader) unfitFollowers(log resigner) (nodes []journal.NodeID) {
 
 // judgeLeadership resigns if a quorum of the others would do better without this leader, and that has lasted.
 func (l *leader) judgeLeadership(log resigner, elapsed time.Duration) {
-	others := l.otherVoters(log.Members())
+	others := l.voterHealth(log.Members())
 	well := len(others.writes)
 	if !l.health.diskSlow.lasting {
 		well++
@@ -145,7 +149,7 @@ func (l *leader) judgeLeadership(log resigner, elapsed time.Duration) {
 	l.measureIfIdle(others.anySlow)
 
 	r := &l.resignation
-	why, proven := l.shortcoming(&others)
+	why, proven := l.shortcoming(l.n.log.Stats(), &others)
 	r.worse.observe(why != "", elapsed)
 	if r.worse.score == 0 {
 		r.wellAt = l.now
@@ -155,17 +159,19 @@ func (l *leader) judgeLeadership(log resigner, elapsed time.Duration) {
 	}
 }
 
-// shortcoming returns how this leader does worse than the others would at this moment, if it does.
-func (l *leader) shortcoming(others *otherVoters) (why string, proven bool) {
-	stats := l.n.log.Stats()
+// shortcoming returns how this leader does worse than the others would at this moment, if it does. Only what is proven
+// makes it resign.
+func (l *leader) shortcoming(own replica.Stats, others *voterHealth) (why string, proven bool) {
 	commit := l.commits.delay(l.now)
+	stalled := commit >= stalledCommit
+	explained := own.WriteDelay >= slowWrite || own.Snapshotting
 	switch {
 	case others.disconnected >= others.quorum:
 		return "the other coordinators cannot connect to it", true
-	case stats.WriteDelay >= slowWrite && others.outpace(stats.WriteDelay):
+	case own.WriteDelay >= slowWrite && others.outpace(own.WriteDelay):
 		// Followers get an entry only after the leader has written it. Until then, their disks may be just as slow.
-		return "its disk is slow", l.commits.slowAt >= l.resignation.wellAt
-	case stats.WriteDelay >= slowWrite, stats.Snapshotting:
+		return "its disk is slow", stalled || l.commits.slowAt >= l.resignation.wellAt
+	case explained && !stalled:
 		return "", false
 	case commit >= slowCommit && others.outpace(commit/EntriesInFlight):
 		// The cause may come with the role, as overload does. So only one leader tries this cure.
@@ -180,7 +186,7 @@ func (l *leader) measureIfIdle(followerSlow bool) {
 	if !l.health.quorumWell {
 		every = measureSlowEvery
 	}
-	idle := l.inFlight == 0 && l.now-l.commits.endedAt >= every
+	idle := l.commits.inFlight() == 0 && l.now-l.commits.endedAt >= every
 	slow := followerSlow || max(l.commits.last, l.n.log.Stats().WriteDelay) >= slowWrite
 	if idle && slow && l.urgent.len()+l.ordinary.len() == 0 {
 		c := expireCall(nil)

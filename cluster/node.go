@@ -350,7 +350,7 @@ func (n *Node) drain() {
 // busy reports whether something that must not be lost is on its way to the journal.
 func (l *leader) busy() bool {
 	if l.phase == ready {
-		return l.urgent.len()+l.inFlight > 0
+		return l.urgent.len()+l.commits.inFlight() > 0
 	}
 	for _, c := range l.forwarder.calls {
 		if c.internal {

@@ -48,7 +48,7 @@ func (r *Replica) Resign(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, resignTimeout)
 	defer cancel()
-	// The transfer can outlast its context, while Raft's main goroutine waits for the disk.
+	// Heartbeats stop when the transfer ends or its time is up. It can take longer, while Raft waits for the disk.
 	context.AfterFunc(ctx, func() { r.fenced.resignedIn.Store(term) })
 	if err := r.TransferLeadership(ctx, willing[0]); err != nil {
 		r.cfg.Logger.Info("the leadership was not handed over in order; the other nodes elect a leader", "error", err)

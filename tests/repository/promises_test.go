@@ -31,8 +31,8 @@ func TestEveryPromiseHasTestsThatBearItsName(t *testing.T) {
 			}
 		}
 	}
-	if rows != 12 {
-		t.Errorf("the table has %d invariants, there are 12", rows)
+	if rows != 13 {
+		t.Errorf("the table has %d invariants, there are 13", rows)
 	}
 }
 
