@@ -85,7 +85,7 @@ func TestABankOf131DaysReconcilesAsAYoungOne(t *testing.T) {
 		}
 		reconcile(last)
 		b.Operate(64, reconcileDay(b, opened, first), "that the journal has dropped")
-	}, "--archive=") // it would double the cost of the long wait for pruning
+	}, "--never-down", "--archive=") // an archive would double the cost of the long wait for pruning
 }
 
 func TestAWrongFileMarksNothingUnlessTheOperatorInsists(t *testing.T) {

@@ -18,7 +18,11 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"netbank/cluster"
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
 	"netbank/core-adapter/simulated"
+	"netbank/frontend/partner"
 	"netbank/internal/agent"
 	"netbank/internal/agent/config"
 	"netbank/internal/archive"
@@ -122,6 +126,7 @@ type nodeProgram struct {
 	PasswordHash string `enum:"cheap" required:""`
 	ClockFile    string
 	SyncFile     string
+	NeverDown    bool   // all time before this start counts as uptime, which is too costly to simulate for days
 	DiskFile     string // has the free megabytes of a disk of 100,000; without it, half is free
 }
 
@@ -136,6 +141,14 @@ func (n *nodeProgram) Run(ctx context.Context, network sockets, logger *slog.Log
 		return free << 20, 100_000 << 20, err
 	}
 	n.Lab.Archived = func(node archive.Node) archive.Node { return killable{node, network.alive} }
+	if n.NeverDown {
+		n.Lab.Partner = func(_ *partner.Config, node *cluster.Node) {
+			uptime := &command.Prune{UpToMs: int64(node.Now())}
+			if _, err := node.Submit(&journal.Command{Body: &command.Command_Prune{Prune: uptime}}, time.Now().Add(time.Second)); err != nil {
+				logger.Error("the uptime was not recorded", "error", err)
+			}
+		}
+	}
 	if n.SyncFile != "" {
 		n.Lab.SyncDelay = lab.DurationIn(n.SyncFile)
 	}
