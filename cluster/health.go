@@ -12,6 +12,8 @@ import (
 const (
 	// slowWrite is the time for an append from which on a disk is slow. A grant waits for up to four appends.
 	slowWrite = 200 * time.Millisecond
+	// backlogMax is how many committed entries wait at most at a node that applies them in time: one message of Raft's.
+	backlogMax = 32
 	// symptomAfter is how long a symptom must last before it counts.
 	symptomAfter = 2 * time.Second
 	// symptomMemory bounds a symptom's score, so that it ends at most twice this time after it was last seen.
@@ -55,10 +57,14 @@ func (n *Node) Health() HealthStatus {
 
 // addHealth adds a coordinator's health to a heartbeat.
 func (n *Node) addHealth(beat *wire.Heartbeat) {
-	if h := n.health.Load(); h != nil {
-		beat.Health = &wire.Health{
-			WriteUs: stream.Micros(n.log.Stats().WriteDelay), Sick: h.sick(), Unfit: h.unfit(), Resigned: h.resigned, QuorumWell: h.QuorumWell,
-		}
+	h := n.health.Load()
+	if h == nil {
+		return
+	}
+	stats := n.log.Stats()
+	beat.Health = &wire.Health{
+		WriteUs: stream.Micros(stats.WriteDelay), Sick: h.sick(), Unfit: h.unfit(), Resigned: h.resigned, QuorumWell: h.QuorumWell,
+		Slow: h.DiskSlow || stats.CommitIndex > stats.AppliedIndex+backlogMax,
 	}
 }
 

@@ -324,7 +324,7 @@ func (l *leader) stepDown() {
 	l.line = lineController{}
 	l.balances = balanceBreaker{}
 	l.resignation = resignation{}
-	l.commits.last = 0
+	l.commits = commitTimer{proposed: l.commits.proposed} // those entries still return
 	l.breaker.reset(l)
 	l.n.clock.stopped.Store(false)
 	l.closeSessions()

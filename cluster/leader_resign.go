@@ -17,6 +17,8 @@ const (
 	slowCommit = SendByDefault / 2
 	// stalledCommit is the time for a commit that neither a snapshot nor a single write explains.
 	stalledCommit = 8 * time.Second
+	// recursWithin is how soon a second stall must follow to be more than an accident.
+	recursWithin = time.Minute
 	// betterBy is how many times as fast as the leader other nodes must be to count as better.
 	betterBy = 4
 	// How long the journal may be idle before an empty entry measures a slow node again. While commits are slow, such an
@@ -40,12 +42,15 @@ type commitTimer struct {
 	last     time.Duration
 	endedAt  gate.Time
 	slowAt   gate.Time // when one last ended that took slowWrite or more
+	// lateAt is when one last ended so late that its grants had expired, and lateAgainAt when that last recurred.
+	lateAt, lateAgainAt gate.Time
 }
 
 func (t *commitTimer) start(now gate.Time) { t.proposed = append(t.proposed, now) }
 
 func (t *commitTimer) stop(now gate.Time, committed bool) {
-	took := now - t.proposed[0]
+	began := t.proposed[0]
+	took := now - began
 	t.proposed = slices.Delete(t.proposed, 0, 1)
 	if !committed {
 		return
@@ -55,6 +60,13 @@ func (t *commitTimer) stop(now gate.Time, committed bool) {
 	if took >= slowWrite {
 		t.slowAt = now
 	}
+	if took < SendByDefault {
+		return
+	}
+	if separate := t.lateAt != 0 && began > t.lateAt; separate && began-t.lateAt < recursWithin {
+		t.lateAgainAt = now
+	}
+	t.lateAt = now
 }
 
 func (t *commitTimer) inFlight() int { return len(t.proposed) }
@@ -78,7 +90,8 @@ type resignation struct {
 type voterHealth struct {
 	quorum       int
 	disconnected int             // have no stream to this node
-	writes       []time.Duration // of those that are well
+	writes       []time.Duration // of those that are not slow
+	well         int
 	anySlow      bool
 	anyResigned  bool
 }
@@ -108,6 +121,9 @@ func (l *leader) voterHealth(members []replica.Member) (v voterHealth) {
 			v.anySlow = v.anySlow || write >= slowWrite
 			v.anyResigned = v.anyResigned || h.Resigned
 			if !h.Sick {
+				v.well++
+			}
+			if !h.Slow {
 				v.writes = append(v.writes, write)
 			}
 		}
@@ -141,7 +157,7 @@ func (l *leader) unfitFollowers(log resigner) (nodes []journal.NodeID) {
 // judgeLeadership resigns if a quorum of the others would do better without this leader, and that has lasted.
 func (l *leader) judgeLeadership(log resigner, elapsed time.Duration) {
 	others := l.voterHealth(log.Members())
-	well := len(others.writes)
+	well := others.well
 	if !l.health.diskSlow.lasting {
 		well++
 	}
@@ -154,9 +170,21 @@ func (l *leader) judgeLeadership(log resigner, elapsed time.Duration) {
 	if r.worse.score == 0 {
 		r.wellAt = l.now
 	}
-	if proven && r.worse.lasting && !l.transferring {
+	switch {
+	case l.transferring:
+	case proven && r.worse.lasting:
 		l.resign(log, why)
+	case l.keepsStalling(&others):
+		l.resign(log, "its commits stall again and again")
 	}
+}
+
+// keepsStalling reports whether grants have just expired once more, through this leader's fault. Storage that all nodes share
+// may look the same, so only one leader tries the cure.
+func (l *leader) keepsStalling(others *voterHealth) bool {
+	recurred := l.commits.lateAgainAt > l.resignation.wellAt
+	ownFault := l.resignation.worse.score >= slowCommit/2 && others.outpace(slowCommit)
+	return recurred && ownFault && !others.anyResigned
 }
 
 // shortcoming returns how this leader does worse than the others would at this moment, if it does. Only what is proven

@@ -23,8 +23,10 @@ func (j *judge) attribute(f Finding) Finding {
 		own = longest >= delayedMillis && 2*w.sum(func(s *Second) int { return s.NotSent }) > w.sum(faults)
 	case CoreSlow:
 		own = j.mostlyOwnTime(len(w))
-	case AtCapacity, AtCeiling, QueueLong, Unexplained:
-		own = j.lasted(func(s *Second) bool { return s.OwnMillis >= max(delayedMillis, s.LatencyMillis/4) })
+	case Unexplained:
+		own = longest >= stalledMillis || j.lasted(delayed)
+	case AtCapacity, AtCeiling, QueueLong:
+		own = j.lasted(delayed)
 	}
 	if !own {
 		return f
@@ -44,6 +46,8 @@ func (j *judge) mostlyOwnTime(seconds int) bool {
 	}
 	return 2*own > total
 }
+
+func delayed(s *Second) bool { return s.OwnMillis >= max(delayedMillis, s.LatencyMillis/4) }
 
 func (w window) longestDelay() (millis int) {
 	for i := range w {

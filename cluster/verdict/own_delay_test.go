@@ -37,3 +37,14 @@ func TestOwnDelayIsNotBlamedOnTheCore(t *testing.T) {
 	f(CoreSilent, 300, silent)
 	f(AtCapacity, 5, lined(BottleneckCore))
 }
+
+// Nodes can report their refusals only when the journal works again.
+func TestOwnDelayExplainsTheRefusalsThatFollowIt(t *testing.T) {
+	b := newBank(1)
+	b.stays(t, None, 60, healthy(20))
+	b.step(func(_ *bank, s *Second, _ *Facts) { s.OwnMillis = 3000 })
+	b.stays(t, None, 5, healthy(20))
+	refusals := func(_ *bank, s *Second, _ *Facts) { s.Refused += 30 }
+	b.stays(t, OwnDelay, 3, healthy(20), refusals)
+	b.reaches(t, Unexplained, 30, healthy(20), refusals)
+}

@@ -42,6 +42,19 @@ func TestOneSickNodeClosesNothing_ALeaderResigns(t *testing.T) {
 	f("only heartbeats get out in time", "no-leader", "its commits are slow", func(r *sickRig) { r.impairOutbound(r.first, slowEntries) })
 }
 
+func TestOneSickNodeClosesNothing_RecurringStallsMoveTheLeadOnce(t *testing.T) {
+	t.Parallel()
+	withSickRig(t, "wherever the lead is", func(r *sickRig) {
+		for _, elections := range []uint64{0, 1, 1, 1} {
+			leader := r.leader()
+			r.slowDisks(2100*time.Millisecond, leader)
+			time.AfterFunc(time.Second, func() { r.slowDisks(0, leader) })
+			r.debitFor(8 * time.Second)
+			r.wantElections(elections)
+		}
+	})
+}
+
 func TestOneSickNodeClosesNothing_AFollowerIsNotReady(t *testing.T) {
 	t.Parallel()
 	f := func(name string, code health.Code, inflict func(r *sickRig, n *testNode)) {

@@ -5144,6 +5144,7 @@ type Health struct {
 	Unfit         bool                   `protobuf:"varint,3,opt,name=unfit,proto3" json:"unfit,omitempty"`                             // it should not become the leader
 	Resigned      bool                   `protobuf:"varint,4,opt,name=resigned,proto3" json:"resigned,omitempty"`                       // it has given up the leadership lately
 	QuorumWell    bool                   `protobuf:"varint,5,opt,name=quorum_well,json=quorumWell,proto3" json:"quorum_well,omitempty"` // a quorum of the coordinators is not sick, according to the leader
+	Slow          bool                   `protobuf:"varint,6,opt,name=slow,proto3" json:"slow,omitempty"`                               // it writes or applies slowly. Otherwise the leader's links may be why it is behind
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5209,6 +5210,13 @@ func (x *Health) GetResigned() bool {
 func (x *Health) GetQuorumWell() bool {
 	if x != nil {
 		return x.QuorumWell
+	}
+	return false
+}
+
+func (x *Health) GetSlow() bool {
+	if x != nil {
+		return x.Slow
 	}
 	return false
 }
@@ -5689,14 +5697,15 @@ const file_stream_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\x12\x14\n" +
 	"\x05label\x18\x03 \x01(\tR\x05label\x12\x12\n" +
-	"\x04iban\x18\x04 \x01(\tR\x04iban\"\x8a\x01\n" +
+	"\x04iban\x18\x04 \x01(\tR\x04iban\"\x9e\x01\n" +
 	"\x06Health\x12\x19\n" +
 	"\bwrite_us\x18\x01 \x01(\x03R\awriteUs\x12\x12\n" +
 	"\x04sick\x18\x02 \x01(\bR\x04sick\x12\x14\n" +
 	"\x05unfit\x18\x03 \x01(\bR\x05unfit\x12\x1a\n" +
 	"\bresigned\x18\x04 \x01(\bR\bresigned\x12\x1f\n" +
 	"\vquorum_well\x18\x05 \x01(\bR\n" +
-	"quorumWell*C\n" +
+	"quorumWell\x12\x12\n" +
+	"\x04slow\x18\x06 \x01(\bR\x04slow*C\n" +
 	"\x04Role\x12\x14\n" +
 	"\x10ROLE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10ROLE_COORDINATOR\x10\x01\x12\x0f\n" +

@@ -4528,6 +4528,16 @@ func (m *Health) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Slow {
+		i--
+		if m.Slow {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x30
+	}
 	if m.QuorumWell {
 		i--
 		if m.QuorumWell {
@@ -6517,6 +6527,9 @@ func (m *Health) SizeVT() (n int) {
 		n += 2
 	}
 	if m.QuorumWell {
+		n += 2
+	}
+	if m.Slow {
 		n += 2
 	}
 	n += len(m.unknownFields)
@@ -18326,6 +18339,26 @@ func (m *Health) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.QuorumWell = bool(v != 0)
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Slow", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Slow = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
