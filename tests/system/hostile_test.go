@@ -287,12 +287,17 @@ func TestOperatorPortAnswersWhileTheOtherListenersAreFull(t *testing.T) {
 	var strangers crowd
 	t.Cleanup(strangers.leave)
 	nothing := func(int) string { return "" }
-	strangers.join(r.Dev.CustomerAddr, asked, nothing)
-	strangers.join(r.Dev.PartnerAddr, asked, nothing)
+	fill := func() {
+		strangers.leave()
+		strangers.join(r.Dev.CustomerAddr, asked, nothing)
+		strangers.join(r.Dev.PartnerAddr, asked, nothing)
+	}
+	fill()
 
 	// Each call comes over a connection of its own.
 	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	for range 20 {
+	rounds := 0
+	r.Await("20 rounds of calls while the customers' listener is full", func() bool {
 		for _, path := range []string{"/livez", "/readyz?verbose", "/metrics", "/", "/cluster"} {
 			resp, err := client.Get(r.Demo.Operator.URL + path)
 			if err != nil {
@@ -303,11 +308,13 @@ func TestOperatorPortAnswersWhileTheOtherListenersAreFull(t *testing.T) {
 				t.Errorf("%s answered %d", path, resp.StatusCode)
 			}
 		}
-	}
-	metrics := string(r.fetch(r.Demo.Operator.URL + "/metrics"))
-	if open := fmt.Sprintf(`netbank_http_connections_open{listener="customer"} %d`, served); !strings.Contains(metrics, open) {
-		t.Errorf("the customers' listener is not full: it lacks %q in\n%s", open, metrics)
-	}
+		if r.metric(fmt.Sprintf(`netbank_http_connections_open{listener="customer"} %d`, served)) {
+			rounds++
+		} else {
+			fill() // the node closes silent connections after some seconds
+		}
+		return rounds == 20
+	}, r.Node)
 	out, err := exec.Command(programs.Bank, "status", "--operator", r.Demo.Operator.URL, "--operator-token-file", r.Demo.Path(r.Demo.Operator.TokenFile)).CombinedOutput()
 	if err != nil || !strings.HasPrefix(string(out), "Payments are getting through.\n") {
 		t.Errorf("netbank status: %v\n%s", err, out)
