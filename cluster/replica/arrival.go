@@ -16,6 +16,11 @@ func (m *moment) note() {
 	m.at.Store(&now)
 }
 
+func (m *moment) within(d time.Duration) bool {
+	at := m.at.Load()
+	return at != nil && time.Since(*at) < d
+}
+
 // hasCommands reports whether an entry may change the journal.
 func hasCommands(e *raft.Log) bool {
 	return e.Type == raft.LogCommand && !bytes.Equal(e.Data, barrier())

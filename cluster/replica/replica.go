@@ -39,6 +39,7 @@ type Replica struct {
 	started   atomic.Pointer[raft.Raft] // the same as raft, for callers that may run before raft is set
 
 	transferEnded moment // empty while Raft is handing the leadership over, and before it first does
+	resigned      moment
 	unfit         atomic.Pointer[[]journal.NodeID]
 
 	due      chan struct{} // a snapshot is due

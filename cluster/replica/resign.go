@@ -18,6 +18,9 @@ const (
 	// abstainFor is how long after the loss of a leader an unfit node asks for no votes. Then it does, because it may be the
 	// only one that can win.
 	abstainFor = 3 * time.Second
+	// abstainResignedFor is the same after a resignation. The others are known to be a quorum, but entries that are still on
+	// their way over a slow link delay their election.
+	abstainResignedFor = 10 * time.Second
 )
 
 var errResigned = errors.New("replica: this node has given up the leadership")
@@ -46,6 +49,7 @@ func (r *Replica) Resign(ctx context.Context) error {
 	if len(willing) == 0 {
 		return fmt.Errorf("%w: no other voter can lead without this node", ErrUnreachable)
 	}
+	r.resigned.note()
 	ctx, cancel := context.WithTimeout(ctx, resignTimeout)
 	defer cancel()
 	// Heartbeats stop when the transfer ends or its time is up. It can take longer, while Raft waits for the disk.
@@ -101,8 +105,10 @@ func (r *Replica) poll(members []Member, needed int, limit time.Duration, agrees
 
 // abstains reports whether this node leaves the present election to the others.
 func (r *Replica) abstains() bool {
-	led := r.elections.led.at.Load()
-	return r.isUnfit(r.cfg.Node) && led != nil && time.Since(*led) < abstainFor
+	if r.resigned.within(abstainResignedFor) {
+		return true
+	}
+	return r.isUnfit(r.cfg.Node) && r.elections.led.within(abstainFor)
 }
 
 // follows reports whether this node is a follower in a term.

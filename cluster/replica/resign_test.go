@@ -115,7 +115,6 @@ func TestResign_NeedsNoEntryToGetThrough(t *testing.T) {
 	withLifelike(t, func(t *testing.T, c *cluster, leader *testNode) {
 		defer holdEntries(leader, c.others(leader)...)()
 		stuck := leader.Propose(encode(t, customer(2))) // with the longest log, it would win the next election
-		leader.SetUnfit([]journal.NodeID{leader.cfg.Node})
 		if err := leader.Resign(t.Context()); err != nil {
 			t.Fatal(err)
 		}

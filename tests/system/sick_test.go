@@ -16,7 +16,7 @@ import (
 
 // slowEntries delays what is larger than a heartbeat, as a link does that loses large packets.
 func slowEntries(size int) bool {
-	if size > 400 {
+	if size > 270 { // a heartbeat has about 210 bytes, and an entry 320 or more
 		time.Sleep(1200 * time.Millisecond)
 	}
 	return false
