@@ -13,8 +13,8 @@ const (
 // before its grant is committed. So slow commits look like a slow, full or silent core.
 func (j *judge) attribute(f Finding) Finding {
 	seconds := max(f.Seconds, shortWindow)
-	w := j.all.last(seconds, j.now)
-	longest := j.all.last(seconds+shortWindow, j.now).longestDelay()
+	w := j.all.tail(seconds) // a finding does not count the seconds without a leader
+	longest := j.all.tail(seconds + shortWindow).longestDelay()
 	var own bool
 	switch f.Cause {
 	case CoreSilent:
@@ -40,7 +40,14 @@ func (j *judge) mostlyOwnTime(seconds int) bool {
 	var own, total int
 	for i := len(j.all) - seconds; i < len(j.all); i++ {
 		s := &j.all[i]
-		delay := j.all[:i+1].tail(delayEcho).longestDelay()
+		reach := delayEcho
+		if s.Slow > 0 { // back to when the slow payments began
+			reach += min(s.Timed*s.LatencyMillis/s.Slow/1000, longWindow)
+		}
+		delay := j.all[:i+1].tail(reach).longestDelay()
+		if delay >= stalledMillis { // an outcome may have been stranded at a node, until the resolver asked for it
+			delay = s.LatencyMillis
+		}
 		own += s.Timed * min(2*delay, s.LatencyMillis)
 		total += s.Timed * s.LatencyMillis
 	}
