@@ -180,7 +180,18 @@ func TestForcedRemovalThatLosesTheMajorityIsReportedAsUnknown(t *testing.T) {
 	leader := c.leader()
 	others := c.others(leader)
 	c.stop(others[0].cfg.Node)
-	wantError(t, leader.Remove(t.Context(), others[1].cfg.Node, true), ErrUnknown, "do it again")
+	// Raft sends a change just before it switches to the new quorum, so a quick answer of the removed node would commit it.
+	released := make(chan struct{})
+	leader.wire.answers.Store(new(func(raft.ServerID) {
+		var last raft.Log
+		err := leader.failStop.GetLog(leader.raft.LastIndex(), &last)
+		if err == nil && last.Type == raft.LogConfiguration {
+			<-released
+		}
+	}))
+	err := leader.Remove(t.Context(), others[1].cfg.Node, true)
+	close(released)
+	wantError(t, err, ErrUnknown, "do it again")
 	// The node that was down comes back, and everything is decided in one way or the other.
 	c.open(others[0].cfg.Node)
 	c.acknowledge(1)
