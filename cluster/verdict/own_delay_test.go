@@ -48,3 +48,22 @@ func TestOwnDelayExplainsTheRefusalsThatFollowIt(t *testing.T) {
 	b.stays(t, OwnDelay, 3, healthy(20), refusals)
 	b.reaches(t, Unexplained, 30, healthy(20), refusals)
 }
+
+// A payment that a stall has stranded ends long after commits are quick again.
+func TestOwnDelayExplainsOnlyThePaymentsThatItHeldUp(t *testing.T) {
+	f := func(want Cause, secondsLater int) {
+		t.Helper()
+		took8s := func(_ *bank, s *Second, _ *Facts) {
+			s.Slow = s.Timed
+			s.LatencyMillis = 8000
+		}
+		b := newBank(1)
+		b.stays(t, None, 60, healthy(20))
+		b.step(func(_ *bank, s *Second, _ *Facts) { s.OwnMillis = 1200 })
+		b.stays(t, None, secondsLater, healthy(20))
+		b.reaches(t, want, 10, healthy(20), took8s)
+		b.reaches(t, CoreSlow, 30, healthy(20), took8s)
+	}
+	f(OwnDelay, 6)
+	f(CoreSlow, 20)
+}
