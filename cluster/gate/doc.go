@@ -64,12 +64,12 @@
 // # When the core is silent
 //
 // If calls are inside and the core has answered nothing for as long as twenty answers should take (at least 250 ms, and
-// the time of two calls), it counts as stalled. Until the next answer, even a late one, at most eight probes may then be
-// inside, besides the calls that the core has probably lost. Each starts when the silence has lasted twice as long as at
-// the last one, but at most a quarter of the core timeout later, however little time its caller has: if the core loses
-// some of them, the next one soon shows that it is back. The limit itself stays, because a core that loses capacity keeps
-// its knee. How long the calls took that were inside teaches the gate nothing, unless the core falls silent again after a
-// few answers.
+// the time of two calls with their commits), it counts as stalled. Until the next answer, even a late one, at most eight
+// probes may then be inside, besides the calls that the core has probably lost. Each starts when the silence has lasted
+// twice as long as at the last one, but at most a quarter of the core timeout later, however little time its caller has:
+// if the core loses some of them, the next one soon shows that it is back. The limit itself stays, because a core that
+// loses capacity keeps its knee. How long the calls took that were inside teaches the gate nothing, unless the core falls
+// silent again after a few answers.
 //
 // Calls of Resolve do not count here. A core that answers no inquiries may still perform debits, so their silence makes
 // no stall, and they are not probes. During a stall they have only their own two seats.

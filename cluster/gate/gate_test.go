@@ -392,3 +392,37 @@ func TestStallsCanBeIgnored(t *testing.T) {
 	f(false, Refuse, Stalled)
 	f(true, Start, Admitted)
 }
+
+// A call has its seat while its grant is committed, but the core cannot answer it then.
+func TestStall_SlowCommitsAreNoSilenceOfTheCore(t *testing.T) {
+	const callTime = 10 * time.Millisecond
+	f := func(commit, noticedWithin time.Duration) {
+		t.Helper()
+		g := New(Config{})
+		var now Time
+		o := Offer{Class: Express, Weight: 1, Budget: 5 * time.Second}
+		stallsAfter := func(calls int) uint64 {
+			for range calls {
+				o.Ticket++
+				g.Offer(now, o, nil)
+				now += commit + callTime
+				g.Answer(now, o.Ticket, callTime, false, nil)
+			}
+			return g.Snapshot().Tally.Stalls
+		}
+		learned := stallsAfter(50)
+		if stalls := stallsAfter(200); stalls > learned {
+			t.Errorf("with commits of %v, the core was taken for silent %d times", commit, stalls-learned)
+		}
+		o.Ticket++
+		g.Offer(now, o, nil)
+		g.Tick(now+noticedWithin, nil)
+		if !g.Snapshot().Stalled {
+			t.Errorf("with commits of %v, a silence of %v is not noticed", commit, noticedWithin)
+		}
+	}
+	f(time.Millisecond, 250*time.Millisecond)
+	f(300*time.Millisecond, time.Second)
+	f(600*time.Millisecond, 1500*time.Millisecond)
+	f(1500*time.Millisecond, 3500*time.Millisecond)
+}

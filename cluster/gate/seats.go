@@ -250,6 +250,7 @@ func (c *calls) ages(now Time) int64 { return int64(c.calls)*int64(now) - c.gran
 // answers take, at least two calls' time and 250 ms, and at most the core timeout. The rule is our own, from simulation.
 func (g *Gate) stallTimeout() time.Duration {
 	expected := time.Duration(stallAnswers * max(g.estimate.stretch, g.estimate.light) / float64(min(max(g.own.calls, 1), stallCalls)))
+	expected += time.Duration(2 * g.estimate.transit) // the core cannot answer a call whose grant is still being committed
 	return min(max(stallTimeoutMin, expected), g.coreLimit)
 }
 

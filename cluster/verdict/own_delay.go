@@ -18,7 +18,9 @@ func (j *judge) attribute(f Finding) Finding {
 	var own bool
 	switch f.Cause {
 	case CoreSilent:
-		own = w.tail(few).longestDelay() >= stalledMillis
+		delay := w.tail(few).longestDelay()
+		betweenCommits := delay >= delayedMillis && j.facts.CoreSilent < silentAfter
+		own = betweenCommits || delay >= stalledMillis
 	case CoreErrors:
 		own = longest >= delayedMillis && 2*w.sum(func(s *Second) int { return s.NotSent }) > w.sum(faults)
 	case CoreSlow:

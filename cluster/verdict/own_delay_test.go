@@ -24,10 +24,15 @@ func TestOwnDelayIsNotBlamedOnTheCore(t *testing.T) {
 		s.LatencyMillis = 3000
 	}
 	silent := fact(func(f *Facts) { f.CoreSilent = 10 * time.Second })
+	pauses := func(_ *bank, s *Second, f *Facts) {
+		s.Refused += 10
+		f.CoreSilent = 500 * time.Millisecond
+	}
 
 	f(OwnDelay, 1400, notSent)
 	f(OwnDelay, 1400, take3s)
 	f(OwnDelay, 3000, silent)
+	f(OwnDelay, 600, pauses)
 	f(OwnDelay, 600, lined(BottleneckCore))
 
 	f(None, 600, checked)
@@ -35,6 +40,7 @@ func TestOwnDelayIsNotBlamedOnTheCore(t *testing.T) {
 	f(CoreErrors, 1400, answers91)
 	f(CoreSlow, 300, take3s)
 	f(CoreSilent, 300, silent)
+	f(CoreSilent, 5, pauses)
 	f(AtCapacity, 5, lined(BottleneckCore))
 }
 
