@@ -112,6 +112,7 @@ func (r *testNode) kill() {
 	r.log.depose(vanishes)
 	r.log.setRefuse(replica.ErrClosed)
 	node := r.node
+	node.countTiersPage() // the count writes to the machine, which the next process shares while this one closes
 	r.open = false
 	r.core.ends.Go(func() { node.Close() })
 }
