@@ -23,12 +23,14 @@ func TestNodesThatHaveTheSameEntriesHaveAppliedTheSameIndex(t *testing.T) {
 			last(t, leader)
 			node := leader.cfg.Node%3 + 1
 			c.await("another node has the entry", func() bool { return c.nodes[node].raft.AppliedIndex() == leader.raft.AppliedIndex() })
+			same := func() bool { return c.nodes[node].Stats().AppliedIndex == leader.Stats().AppliedIndex }
+			c.await("it has applied the entry", same) // Raft counts an entry when it queues it for the state machine
 			if err := c.nodes[node].Snapshot(); err != nil {
 				t.Fatal(err)
 			}
 			c.stop(node)
 			c.open(node)
-			c.await("both have applied the same", func() bool { return c.nodes[node].Stats().AppliedIndex == leader.Stats().AppliedIndex })
+			c.await("both have applied the same", same)
 		})
 	}
 }
