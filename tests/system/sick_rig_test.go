@@ -29,6 +29,8 @@ type sickRig struct {
 	term      uint64 // of first
 	mandate   string
 	debits    int
+
+	slowElection bool // it may take so long that no node is ready for a moment
 }
 
 // withSickRig runs a subtest on three coordinators and a worker, and audits the bank afterwards.
@@ -99,6 +101,9 @@ func (r *sickRig) debitFor(d time.Duration) int64 {
 		ready := *r.front.Load()
 		if len(ready) == 0 {
 			r.T.Logf("after %v no node is ready", time.Since(began))
+			if !r.slowElection {
+				r.T.Fail()
+			}
 			unsettled.Add(1)
 			continue
 		}

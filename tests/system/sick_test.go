@@ -39,7 +39,10 @@ func TestOneSickNodeClosesNothing_ALeaderResigns(t *testing.T) {
 	f("syncs of 2.5 s", "disk-slow", "its disk is slow", func(r *sickRig) { r.slowDisks(2500*time.Millisecond, r.first) })
 	f("no connections come in", "node-unreachable", "cannot connect to it", func(r *sickRig) { r.impairInbound(r.first, closedPort) })
 	f("no connections get out", "no-leader", "stepping down", func(r *sickRig) { r.impairOutbound(r.first, closedPort) })
-	f("only heartbeats get out in time", "no-leader", "its commits are slow", func(r *sickRig) { r.impairOutbound(r.first, slowEntries) })
+	f("only heartbeats get out in time", "no-leader", "its commits are slow", func(r *sickRig) {
+		r.slowElection = true
+		r.impairOutbound(r.first, slowEntries)
+	})
 }
 
 func TestOneSickNodeClosesNothing_RecurringStallsMoveTheLeadOnce(t *testing.T) {
