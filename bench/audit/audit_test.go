@@ -249,7 +249,7 @@ func TestCollectWaitsUntilPaymentsAreResolved(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if err := bank.Await(ctx, true); err != nil || asked != 3 {
+	if err := bank.Await(ctx, true); err != nil || asked != 4 { // the fourth follows the list of payments
 		t.Fatalf("%v after %d questions", err, asked)
 	}
 	r, err := bank.Collect(ctx, a.told, true)
@@ -279,6 +279,57 @@ func (b backlog) RoundTrip(r *http.Request) (*http.Response, error) {
 		fmt.Fprint(w, strings.Repeat(`{"state":"in-doubt"}`+"\n", inDoubt))
 	}
 	return w.Result(), nil
+}
+
+// lastPayment is an operator port with one payment, which ends after some requests. Its webhook takes a second.
+type lastPayment struct {
+	state    string
+	requests int // until the end
+	ended    time.Time
+}
+
+func (p *lastPayment) delivered() bool {
+	return !p.ended.IsZero() && time.Since(p.ended) >= time.Second
+}
+
+func (p *lastPayment) RoundTrip(r *http.Request) (*http.Response, error) {
+	if p.requests == 0 {
+		p.state, p.ended = "settled", time.Now()
+	}
+	p.requests--
+	w := httptest.NewRecorder()
+	switch {
+	case r.URL.Path == "/api/v1/payments":
+		fmt.Fprintf(w, `{"state":%q}`, p.state)
+	case p.state == "authorised" || p.delivered():
+		fmt.Fprint(w, `{}`)
+	case p.state == "settled":
+		fmt.Fprint(w, `{"outbox":1}`)
+	default:
+		fmt.Fprint(w, `{"inDoubt":1}`)
+	}
+	return w.Result(), nil
+}
+
+func TestAwaitWaitsForTheWebhookOfAPaymentThatEndsMeanwhile(t *testing.T) {
+	f := func(state string, requests int, webhooks bool) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			p := &lastPayment{state: state, requests: requests}
+			bank := &Bank{operator: "http://bank.test", client: &http.Client{Transport: p}}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if err := bank.Await(ctx, webhooks); err != nil || p.ended.IsZero() || p.delivered() != webhooks {
+				t.Errorf("%s for %d requests, webhooks %t: now %s, delivered %t, %v", state, requests, webhooks, p.state, p.delivered(), err)
+			}
+		})
+	}
+	for _, state := range []string{"authorised", "in-doubt", "reversing"} {
+		for requests := range 6 {
+			f(state, requests, true)
+			f(state, requests, false)
+		}
+	}
 }
 
 func TestDrainWaitsWhileTheBankMakesProgress(t *testing.T) {

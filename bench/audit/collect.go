@@ -140,10 +140,14 @@ func (b *Bank) Await(ctx context.Context, webhooks bool) error {
 			left = fmt.Sprintf("in doubt %d, notifications %d", s.InDoubt, s.Outbox)
 			if s.InDoubt == 0 && (s.Outbox == 0 || !webhooks) {
 				n, err := b.unresolved(ctx)
-				if err == nil && n == 0 {
+				if err == nil && n == 0 && webhooks {
+					// A payment that has ended between the two requests has added a webhook.
+					s, err = b.Standing(ctx)
+				}
+				if err == nil && n == 0 && (s.Outbox == 0 || !webhooks) {
 					return nil
 				}
-				left = fmt.Sprintf("under way or in doubt %d (%v)", n, err)
+				left = fmt.Sprintf("under way or in doubt %d, notifications %d (%v)", n, s.Outbox, err)
 			}
 		}
 		select {
