@@ -25,6 +25,8 @@ CONCURRENT = $(filter-out $(addprefix netbank/,$(SEQUENTIAL)),$(call tested,-tag
 TEST_SEED ?= 1
 export RAPID_SEED ?= $(TEST_SEED)
 export NETBANK_SEED ?= $(TEST_SEED)
+# After `. bank/operator/env`, the tests' commands would reach that bank, with its credentials.
+unexport NETBANK_OPERATOR NETBANK_OPERATOR_TOKEN_FILE NETBANK_OPERATOR_CA NETBANK_OPERATOR_CERT NETBANK_OPERATOR_KEY
 SWEEP ?= -short
 BASE ?= HEAD~1
 # Only the race detector needs cgo. All else is compiled without it, so that less is compiled twice.

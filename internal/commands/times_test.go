@@ -2,6 +2,7 @@ package commands
 
 import (
 	"io"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -15,6 +16,10 @@ import (
 // In UTC, a time that has lost its zone would look right.
 func TestMain(m *testing.M) {
 	time.Local = time.FixedZone("CST", 8*3600)
+	// After `. bank/operator/env`, the commands would reach that bank, with its credentials.
+	for _, suffix := range []string{"", "_TOKEN_FILE", "_CA", "_CERT", "_KEY"} {
+		os.Unsetenv("NETBANK_OPERATOR" + suffix)
+	}
 	m.Run()
 }
 
