@@ -137,18 +137,10 @@ func (b *Bank) Await(ctx context.Context, webhooks bool) error {
 	defer tick.Stop()
 	for {
 		if s, err := b.Standing(ctx); err == nil {
-			left = fmt.Sprintf("in doubt %d, notifications %d", s.InDoubt, s.Outbox)
-			if s.InDoubt == 0 && (s.Outbox == 0 || !webhooks) {
-				n, err := b.unresolved(ctx)
-				if err == nil && n == 0 && webhooks {
-					// A payment that has ended between the two requests has added a webhook.
-					s, err = b.Standing(ctx)
-				}
-				if err == nil && n == 0 && (s.Outbox == 0 || !webhooks) {
-					return nil
-				}
-				left = fmt.Sprintf("under way or in doubt %d, notifications %d (%v)", n, s.Outbox, err)
-			}
+			left = b.remaining(ctx, s, webhooks)
+		}
+		if left == "" {
+			return nil
 		}
 		select {
 		case <-ctx.Done():
@@ -156,6 +148,24 @@ func (b *Bank) Await(ctx context.Context, webhooks bool) error {
 		case <-tick.C:
 		}
 	}
+}
+
+// remaining says what Await still waits for, given the status; empty: nothing. It lists payments only if the status shows no backlog.
+func (b *Bank) remaining(ctx context.Context, s Standing, webhooks bool) string {
+	if s.InDoubt > 0 || webhooks && s.Outbox > 0 {
+		return fmt.Sprintf("in doubt %d, notifications %d", s.InDoubt, s.Outbox)
+	}
+	if n, err := b.unresolved(ctx); err != nil || n > 0 {
+		return fmt.Sprintf("under way or in doubt %d (%v)", n, err)
+	}
+	if !webhooks {
+		return ""
+	}
+	// A payment that has ended between the two requests has added a webhook.
+	if s, err := b.Standing(ctx); err != nil || s.Outbox > 0 {
+		return fmt.Sprintf("notifications %d (%v)", s.Outbox, err)
+	}
+	return ""
 }
 
 // Drain is like Await, but waits for as long as the bank makes progress. It returns ErrUnresolved if no payment was resolved
