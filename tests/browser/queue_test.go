@@ -4,46 +4,62 @@ package browser
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/cdproto/page"
 )
 
-// The core has one seat, for which five customers queue.
+// The core has one seat, and does no work until the test lets it: the first customer keeps the seat while four others queue.
 func TestQueue_PageFollowsThePaymentAndCancelsWithoutJavaScript(t *testing.T) {
 	t.Parallel()
 	browser := startBrowser(t)
-	lab := startLab(t, "--core-model", "fixed:4s", "--core-seats", "1", "--core-fixed")
+	lab := startLab(t, "--core-model", "servers:1", "--core-seats", "1", "--core-fixed", "--core-timeout", "1m")
 	first, served, cancels := visit(t, browser, lab, "en", false), visit(t, browser, lab, "en", false), visit(t, browser, lab, "en", false)
 	readers := []*inspector{{language: "en"}, {language: "zh-CN"}}
 	for _, i := range readers {
 		i.visitor, i.axe, i.pictures = visit(t, browser, lab, i.language, true), axe(t), os.Getenv("NETBANK_SCREENSHOTS")
 		call(i.visitor, page.SetBypassCSP, page.SetBypassCSPParams{Enabled: true})
 	}
-	all, ids := []*visitor{first, served, readers[0].visitor, readers[1].visitor, cancels}, map[*visitor]string{}
+	ids := map[*visitor]string{}
+	all := []*visitor{first, served, readers[0].visitor, readers[1].visitor, cancels}
 	for _, v := range all {
 		id, link := lab.simplePay(t)
 		ids[v] = id
 		v.toCode(link)
-		v.types(codeOf(t, v.who, 0))
 	}
-	for _, v := range all {
-		v.click(`form[action*="/code"] button`)
+	lab.faults(t, `{"capacity": 0}`)
+	first.sendsCode()
+	eventually(t, "the first payment has the seat", func() bool { return lab.status(t, ids[first]) != "RCVD" })
+	for _, v := range all[1:] {
+		v.sendsCode()
 	}
-	for _, i := range readers {
-		i.sees(".state.wait")
-		i.open(i.where() + "&stay=1")
-		i.reads(map[string]string{"en": "Your payment is in the queue", "zh-CN": "您的付款正在排队"}[i.language])
-		i.keepUpdating()
-	}
-	cancels.reads("Your payment is in the queue")
+
+	cancels.pausesInTheQueue("en")
 	cancels.click("form.cancel button")
 	cancels.reads("Payment cancelled")
 	for _, i := range readers {
+		i.pausesInTheQueue(i.language)
+		i.keepUpdating()
+	}
+	served.reads(inTheQueue["en"])
+
+	lab.faults(t, `{"capacity": 1}`)
+	served.sees(".state.good")
+	for _, i := range readers {
 		i.lookAtWaiting("queued")
 	}
-	served.sees(".state.good")
 	if paid, cancelled := lab.status(t, ids[served]), lab.status(t, ids[cancels]); paid != "ACSC" || cancelled != "CANC" {
 		t.Errorf("the payments are %s and %s", paid, cancelled)
 	}
+}
+
+var inTheQueue = map[string]string{"en": "Your payment is in the queue", "zh-CN": "您的付款正在排队"}
+
+// pausesInTheQueue pauses the queue page. While a page waits for its update, the browser takes no command for it.
+func (v *visitor) pausesInTheQueue(language string) {
+	v.t.Helper()
+	v.reads(inTheQueue[language])
+	v.open(strings.Replace(v.where(), "&hold=1", "", 1) + stays)
+	v.reads(inTheQueue[language])
 }

@@ -288,10 +288,16 @@ func (v *visitor) fill(selector, text string) {
 	v.typed += utf8.RuneCountInString(text)
 }
 
-func (v *visitor) pays() {
+// sendsCode confirms with the authenticator's current code.
+func (v *visitor) sendsCode() {
 	v.t.Helper()
 	v.types(codeOf(v.t, v.who, 0))
 	v.click(`form[action*="/code"] button`)
+}
+
+func (v *visitor) pays() {
+	v.t.Helper()
+	v.sendsCode()
 	v.sees(".state.good")
 }
 
