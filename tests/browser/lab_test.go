@@ -95,11 +95,20 @@ func partnerClient(t *testing.T, d *demo.Demo) *http.Client {
 // ask calls the partner API as the demo partner, again with the same key while the bank is too busy.
 func (l *bankLab) ask(t *testing.T, method, path string, body, into any) {
 	t.Helper()
+	if err := l.try(t, method, path, body, into); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// try is ask for a call that the bank may refuse.
+func (l *bankLab) try(t *testing.T, method, path string, body, into any) error {
+	t.Helper()
 	text, err := json.Marshal(body)
 	if err != nil {
 		t.Fatal(err)
 	}
 	key := uuid.NewString()
+	var status int
 	var answer []byte
 	eventually(t, method+" "+path+" is taken", func() bool {
 		r, err := http.NewRequestWithContext(context.Background(), method, l.Partner.URL+path, bytes.NewReader(text))
@@ -118,14 +127,16 @@ func (l *bankLab) ask(t *testing.T, method, path string, body, into any) {
 		}
 		defer resp.Body.Close()
 		answer, _ = io.ReadAll(resp.Body)
-		if resp.StatusCode/100 != 2 && resp.StatusCode != http.StatusServiceUnavailable {
-			t.Fatalf("%s %s: %d %s", method, path, resp.StatusCode, answer)
-		}
-		return resp.StatusCode/100 == 2
+		status = resp.StatusCode
+		return status != http.StatusServiceUnavailable
 	})
+	if status/100 != 2 {
+		return fmt.Errorf("%s %s: %d %s", method, path, status, answer)
+	}
 	if err := json.Unmarshal(answer, into); err != nil {
 		t.Fatalf("%s: %v", answer, err)
 	}
+	return nil
 }
 
 // pay creates a payment through the partner API and gives its id and the link that a customer is sent to.
@@ -134,7 +145,6 @@ func (l *bankLab) pay(t *testing.T, currency, amount, payee, text string, life t
 	order := map[string]any{
 		"endToEndIdentification": "order-1", "instructedAmount": map[string]string{"currency": currency, "amount": amount},
 		"creditorAccount": map[string]any{"iban": "DE89370400440532013000"}, "creditorName": payee, "remittanceInformationUnstructured": text,
-		"expiresAt": time.Now().Add(life).UTC().Format(time.RFC3339Nano),
 	}
 	var answer struct {
 		PaymentID string `json:"paymentId"`
@@ -144,7 +154,18 @@ func (l *bankLab) pay(t *testing.T, currency, amount, payee, text string, life t
 			} `json:"scaRedirect"`
 		} `json:"_links"`
 	}
-	l.ask(t, http.MethodPost, "/v1/payments/domestic-transfers", order, &answer)
+	eventually(t, "the order arrives before it expires", func() bool {
+		expires := time.Now().Add(life)
+		order["expiresAt"] = expires.UTC().Format(time.RFC3339Nano)
+		err := l.try(t, http.MethodPost, "/v1/payments/domestic-transfers", order, &answer)
+		if err == nil {
+			return true
+		}
+		if time.Now().Before(expires) || !strings.Contains(err.Error(), "expiresAt: must be in the future") {
+			t.Fatal(err)
+		}
+		return false
+	})
 	return answer.PaymentID, answer.Links.Redirect.Href
 }
 
