@@ -61,5 +61,6 @@ func (v *visitor) pausesInTheQueue(language string) {
 	v.t.Helper()
 	v.reads(inTheQueue[language])
 	v.open(strings.Replace(v.where(), "&hold=1", "", 1) + stays)
+	v.sees(".state.wait")
 	v.reads(inTheQueue[language])
 }
