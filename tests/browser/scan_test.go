@@ -127,8 +127,7 @@ func scanAndCancel(computer, phone *visitor) {
 	phone.toCode(computer.scan())
 	computer.click("form.cancel button")
 	computer.until("the payment is cancelled", func() bool { return computer.lab.status(computer.t, id) == "CANC" })
-	phone.types(codeOf(phone.t, phone.who, 0))
-	phone.click(`form[action*="/code"] button`)
+	phone.sendsCode()
 	phone.reads("Payment cancelled")
 	phone.reads("Go back to your computer")
 }
