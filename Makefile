@@ -150,8 +150,10 @@ programs: build $(addprefix bin/netbank-,$(UPGRADE_FROM))
 	$(GO) build -o bin/ ./tests/testhost
 	$(call compile,-tags $(TAGS) ./tests/... ./internal/lab/benchmark)
 
+# The browsers need both processors. Beside the system tests, each would starve the other.
 system: programs ## test the real programs, with crashes, browsers, the data of all releases, and upgrades from the two newest
-	$(call stage,system-1 system-2 browser)
+	$(call stage,system-1 system-2)
+	$(call stage,browser)
 	$(call stage,strict)
 	$(call stage,compat)
 	@older='$(filter-out $(UPGRADE_FROM),$(RELEASES))'; [ -z "$$older" ] || echo "Left out, and run by 'make test-long': the rolling upgrades from $$older."
