@@ -1,4 +1,4 @@
-//go:build system
+//go:build system && strict
 
 package system
 
@@ -19,9 +19,9 @@ import (
 	"netbank/tests/programs"
 )
 
-// Whether the rate is reached depends on the machine, and is not checked.
+// Whether the rate is reached depends on the machine, and is not checked. But payments must settle within a step of
+// seconds, at an installed bank, whose hashes yield to all other tests. So this one runs alone.
 func TestRehearse_TouchesOnlyItsOwnCustomersAndLeavesNone(t *testing.T) {
-	t.Parallel()
 	dir, env := t.TempDir(), os.Environ()
 	run := func(program, args, want string) {
 		t.Helper()
@@ -74,7 +74,9 @@ func TestRehearse_TouchesOnlyItsOwnCustomersAndLeavesNone(t *testing.T) {
 		}
 	}
 
-	run(programs.Lab, "rehearse bank --yes --allow-other-customers --out . --rate 10 --step 3s --debits 33 --passkeys 33"+
+	// Arrivals are random, and begin at an eighth of the rate. At 1 a second, one run in 400 would have none.
+	// The mix needs fewer than 240 customers, so the namesake is not among them.
+	run(programs.Lab, "rehearse bank --yes --allow-other-customers --out . --rate 16 --step 3s --debits 45 --passkeys 35"+
 		strings.Repeat(" --generator "+programs.Lab, 2), " 0 findings")
 	var report rehearsal.Report
 	text, _ := os.ReadFile(filepath.Join(dir, "report.json"))
