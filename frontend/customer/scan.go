@@ -2,12 +2,13 @@ package customer
 
 import (
 	"fmt"
-	"image/color"
 	"net/url"
 	"strconv"
 	"time"
 
-	"github.com/boombuler/barcode/qr"
+	"github.com/makiuchi-d/gozxing"
+	"github.com/makiuchi-d/gozxing/qrcode/decoder"
+	"github.com/makiuchi-d/gozxing/qrcode/encoder"
 	"github.com/valyala/fasthttp"
 
 	"netbank/cluster/journal"
@@ -18,8 +19,8 @@ import (
 // Paying by scanning. A computer shows the payment's link as a QR code, a phone pays, and the computer returns to the merchant.
 // The two share nothing but the payment, so each may be at any node.
 const (
-	// qrEvery is the rate at which a node makes QR codes: a hundred a second, because each costs as much as hundreds of pages.
-	qrEvery = 10 * time.Millisecond
+	// qrEvery is the rate at which a node makes QR codes: 500 a second, which take about half a processor.
+	qrEvery = 2 * time.Millisecond
 	// qrBurstMax is how many QR codes a node makes at once.
 	qrBurstMax = 200
 	// qrLinkEvery is the rate at which a node makes the QR code of one payment.
@@ -31,6 +32,9 @@ const (
 	scanParameter = "scan"
 	// quietZone is the white margin that ISO/IEC 18004 demands, in modules.
 	quietZone = 4
+	// qrMask is fixed, because trying all eight takes most of an encoder's time. Masks break up regular patterns, and a link is
+	// mostly random. This is the one that the standard's rules choose most often for links.
+	qrMask = 2
 )
 
 // scanned reports whether this browser has come by a QR code. The merchant knows only the browser that has shown the code.
@@ -77,11 +81,12 @@ func (c *Pages) qrCode(q *request) {
 // qrSVG draws a QR code, with one stroke for each run of dark modules. A screen has no dirt, so the lowest error correction
 // is enough, and gives the largest modules.
 func qrSVG(text string) ([]byte, error) {
-	code, err := qr.Encode(text, qr.L, qr.Unicode)
+	encoded, err := encoder.Encoder_encode(text, decoder.ErrorCorrectionLevel_L, map[gozxing.EncodeHintType]any{gozxing.EncodeHintType_QR_MASK_PATTERN: qrMask})
 	if err != nil {
 		return nil, err
 	}
-	size := code.Bounds().Dx()
+	code := encoded.GetMatrix()
+	size := code.GetWidth()
 	svg := fmt.Appendf(make([]byte, 0, 8<<10),
 		`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %[1]d %[1]d" shape-rendering="crispEdges">`+
 			`<path fill="#fff" d="M0 0h%[1]dv%[1]dH0z"/><path stroke="#000" d="`,
@@ -89,7 +94,7 @@ func qrSVG(text string) ([]byte, error) {
 	for y := range size {
 		for x := 0; x < size; x++ {
 			from := x
-			for x < size && code.At(x, y) == color.Black {
+			for x < size && code.Get(x, y) == 1 {
 				x++
 			}
 			if x > from {
