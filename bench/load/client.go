@@ -33,24 +33,21 @@ type Dialer struct {
 	Addr    string
 	TLS     *tls.Config   // nil: plain
 	Timeout time.Duration // of a request; 0: DefaultTimeout
-	// Dial replaces net.Dialer in tests.
+	// Dial replaces net.Dialer. TLS runs over its connections.
 	Dial func(ctx context.Context) (net.Conn, error)
 }
 
 // ErrUnreached means that no connection could be made, so the server has not seen the request.
 var ErrUnreached = errors.New("load: no connection")
 
-func (d *Dialer) dial(ctx context.Context) (net.Conn, error) {
+func (d *Dialer) dial(ctx context.Context, sessions tls.ClientSessionCache) (c net.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if d.Dial != nil {
-		c, err := d.Dial(ctx)
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrUnreached, err)
-		}
-		return c, nil
+		c, err = d.Dial(ctx)
+	} else {
+		c, err = new(net.Dialer).DialContext(ctx, "tcp", d.Addr)
 	}
-	c, err := new(net.Dialer).DialContext(ctx, "tcp", d.Addr)
 	switch {
 	case noHandle(err):
 		return nil, fmt.Errorf("%w: %w; allow more open files (ulimit -n), or share the load among more processes", ErrUnreached, err)
@@ -60,7 +57,12 @@ func (d *Dialer) dial(ctx context.Context) (net.Conn, error) {
 	if d.TLS == nil {
 		return c, nil
 	}
-	secured := tls.Client(c, d.TLS)
+	config := d.TLS
+	if sessions != nil {
+		config = config.Clone()
+		config.ClientSessionCache = sessions
+	}
+	secured := tls.Client(c, config)
 	if err := secured.HandshakeContext(ctx); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("%w: %s: %w", ErrUnreached, d.Addr, err)
@@ -74,6 +76,8 @@ type Client struct {
 	Index int
 	// Scratch is a buffer in which work can build requests.
 	Scratch []byte
+	// Sessions has the TLS sessions that new connections resume; nil: those of the dialer.
+	Sessions tls.ClientSessionCache
 
 	dialer   *Dialer
 	conn     net.Conn
@@ -101,7 +105,7 @@ var buffers = sync.Pool{New: func() any { return new([firstBuffer]byte) }}
 func newClient(d *Dialer, index int) *Client { return &Client{dialer: d, Index: index} }
 
 func (c *Client) open(ctx context.Context) error {
-	conn, err := c.dialer.dial(ctx)
+	conn, err := c.dialer.dial(ctx, c.Sessions)
 	if err != nil {
 		return err
 	}
@@ -378,6 +382,8 @@ func noHandle(err error) bool {
 func Reason(err error) string {
 	var timed net.Error
 	switch {
+	case errors.Is(err, ErrBalancer):
+		return "the balancer's error page"
 	case errors.Is(err, ErrMalformed):
 		return "malformed answer"
 	case errors.Is(err, ErrTooLarge):

@@ -14,6 +14,8 @@ const (
 
 // Errors of answers that the client does not understand.
 var (
+	// ErrBalancer is HAProxy's own page for a node that it cannot reach.
+	ErrBalancer  = errors.New("load: the balancer got no answer from a node")
 	ErrMalformed = errors.New("load: the answer is no HTTP/1.1 response that this client understands")
 	ErrTooLarge  = errors.New("load: the answer is larger than this client reads")
 )
@@ -146,6 +148,9 @@ func readHead(b []byte) (h head, ok bool, err error) {
 
 // readStatus reads "HTTP/1.1 200 OK".
 func readStatus(line []byte) (int, error) {
+	if bytes.HasPrefix(line, []byte("HTTP/1.0 50")) {
+		return 0, fmt.Errorf("%w: %w", ErrMalformed, ErrBalancer)
+	}
 	if len(line) < 12 || string(line[:9]) != "HTTP/1.1 " || len(line) > 12 && line[12] != ' ' {
 		return 0, fmt.Errorf("%w: it begins with %.20q", ErrMalformed, line)
 	}

@@ -108,3 +108,11 @@ func BenchmarkReadHead(b *testing.B) {
 		}
 	}
 }
+
+func TestTheBalancersErrorPageHasItsOwnReason(t *testing.T) {
+	for line, want := range map[string]bool{"HTTP/1.0 503 Service Unavailable": true, "HTTP/1.0 502 Bad Gateway": true, "HTTP/1.0 200 OK": false, "HTTP/1.1 503 Busy": false} {
+		if _, err := readStatus([]byte(line)); (Reason(err) == Reason(ErrBalancer)) != want {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}

@@ -75,12 +75,8 @@ func addressOf(u *url.URL) string { return net.JoinHostPort(u.Hostname(), cmp.Or
 
 // dialInTurn spreads a dialer's connections over the entrances.
 func dialInTurn(d *load.Dialer, entrances []demo.Entrance, address func(demo.Entrance) string) {
-	dial := new(net.Dialer).DialContext
-	if d.TLS != nil {
-		dial = (&tls.Dialer{Config: d.TLS}).DialContext
-	}
 	var turn atomic.Uint64
 	d.Dial = func(ctx context.Context) (net.Conn, error) {
-		return dial(ctx, "tcp", address(entrances[turn.Add(1)%uint64(len(entrances))]))
+		return new(net.Dialer).DialContext(ctx, "tcp", address(entrances[turn.Add(1)%uint64(len(entrances))]))
 	}
 }

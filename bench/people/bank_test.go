@@ -54,6 +54,7 @@ type bank struct {
 	users    map[string]bool
 	first    int // number of the first payment
 	forgets  bool
+	frame    string // is part of every page
 	serving  sync.WaitGroup
 	came     int // connections at the customer address
 }
@@ -361,7 +362,7 @@ func (b *bank) back(o *scripted, failure string) string {
 }
 
 func (b *bank) page(status int, header, main string) string {
-	return loadtest.Reply(status, header, `<!DOCTYPE html><a class="skip" href="#main">skip</a><a href="/pay/x?lang=en">English</a><main>`+main+`</main>`)
+	return loadtest.Reply(status, header, `<!DOCTYPE html><a class="skip" href="#main">skip</a><a href="/pay/x?lang=en">English</a><main>`+main+`</main>`+b.frame)
 }
 
 // told returns the statuses that customers or partners were told, by payment.

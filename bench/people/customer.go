@@ -3,6 +3,7 @@ package people
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -54,6 +55,12 @@ type customer struct {
 	stays    time.Duration // how long this customer stays there; 0: until called
 	word     string        // the last definite information: the payment's outcome, or that this try did not charge it
 	line     *load.Client  // the customer's own connection; nil: none
+
+	// Only with Habits.Browser.
+	wide     bool
+	cached   []string // addresses of resources
+	poll     string   // sheet.poll of the page that is shown
+	sessions tls.ClientSessionCache
 }
 
 // step records the end of a step of the visit.
@@ -109,6 +116,7 @@ func (c *customer) navigate(s step, path string, fields ...string) (sheet, *load
 			return sheet{}, bad
 		}
 		if to == "" {
+			c.show(&p)
 			return p, nil
 		}
 		path, fields = to, nil
@@ -213,15 +221,41 @@ func answered(to string, p *sheet) load.Outcome {
 	return load.Completed
 }
 
-// request makes one request on the next free connection, within the customer's patience. A request that is repeated
+// request sends a form or, if there are no fields, requests a page. It returns the redirect's target or the page.
+func (c *customer) request(path string, fields []string, again bool, within time.Duration) (to string, p sheet, err error) {
+	build := func(b []byte) []byte {
+		if fields == nil {
+			return c.maker.page(b, path, &c.who.cookies)
+		}
+		return c.maker.form(b, path, &c.who.cookies, fields)
+	}
+	var astray error
+	err = c.roundTrip(again, within, build, func(r *load.Response) {
+		if r.Status == 303 {
+			if to = local(string(r.Header("Location"))); to == "" {
+				astray = fmt.Errorf("%w: it leads to another site", load.ErrMalformed)
+			}
+			return
+		}
+		if p = readSheet(path, r, c.maker.Redirect); c.who.device != nil {
+			p.findPasskey(r.Body)
+		}
+		if c.job.Habits.Browser {
+			p.findResources(r.Body, c.wide)
+		}
+	})
+	return to, p, cmp.Or(err, astray)
+}
+
+// roundTrip makes one request on the next free connection, within the customer's patience. A request that is repeated
 // because no answer came uses a new connection, like a browser's: whatever broke one connection has often broken all
 // open ones.
-func (c *customer) request(path string, fields []string, again bool, within time.Duration) (to string, p sheet, err error) {
+func (c *customer) roundTrip(again bool, within time.Duration, build func([]byte) []byte, read func(*load.Response)) error {
 	ctx, cancel, patience := c.patience(c.v, within)
 	defer cancel()
 	line, err := c.take(ctx)
 	if err != nil {
-		return "", sheet{}, err
+		return err
 	}
 	if line != c.line {
 		defer c.customers.Give(line)
@@ -231,14 +265,11 @@ func (c *customer) request(path string, fields []string, again bool, within time
 	}
 	b := c.buffer()
 	defer c.buffers.Put(b)
-	if fields == nil {
-		*b = c.maker.page((*b)[:0], path, &c.who.cookies)
-	} else {
-		*b = c.maker.form((*b)[:0], path, &c.who.cookies, fields)
-	}
+	*b = build((*b)[:0])
+	c.requests.Add(1)
 	r, err := line.DoWithin(*b, patience())
 	if err != nil {
-		return "", sheet{}, err
+		return err
 	}
 	if fresh, ok := r.Cookie(c.maker.Cookie); ok {
 		c.who.cookies.session = string(fresh)
@@ -249,16 +280,8 @@ func (c *customer) request(path string, fields []string, again bool, within time
 	if fresh, ok := r.Cookie(passCookie); ok {
 		c.who.cookies.pass = string(fresh)
 	}
-	if r.Status == 303 {
-		if to = local(string(r.Header("Location"))); to == "" {
-			return "", sheet{}, fmt.Errorf("%w: it leads to another site", load.ErrMalformed)
-		}
-		return to, sheet{}, nil
-	}
-	if p = readSheet(path, r, c.maker.Redirect); c.who.device != nil {
-		p.findPasskey(r.Body)
-	}
-	return "", p, nil
+	read(r)
+	return nil
 }
 
 // take returns the connection for the next request: the customer's own, or an idle one from the pool.
@@ -267,8 +290,11 @@ func (c *customer) take(ctx context.Context) (*load.Client, error) {
 		return c.line, nil
 	}
 	line, err := c.customers.Take(ctx)
-	if err == nil && (c.job.Habits.Own || c.job.Habits.OwnOnceIn && c.entered > 0) {
+	ownByNow := c.job.Habits.OwnOnceIn && c.entered > 0
+	own := c.job.Habits.Own || c.job.Habits.Browser || ownByNow
+	if err == nil && own {
 		line.Close() // it may be a previous customer's connection
+		line.Sessions = c.sessions
 		c.line = line
 	}
 	return line, err
@@ -315,7 +341,7 @@ func (c *customer) wait(p *sheet) (sheet, *load.Verdict) {
 	case c.stays > 0 && now+p.wait-c.lined > c.stays:
 		return leaves(ReasonLine)
 	}
-	if !c.idle(p.wait) { // does not count as pause: the line has a step of its own
+	if !c.idleInLine(p.wait) { // does not count as pause: the line has a step of its own
 		c.outOfLine(load.Abandoned)
 		return sheet{}, verdict(c.v.Ended())
 	}
@@ -378,10 +404,6 @@ func (c *customer) choose(p *sheet) (sheet, *load.Verdict) {
 		return sheet{}, verdict(c.v.Ended())
 	}
 	return c.navigate(toChoose, p.action, "csrf", p.csrf, "account", p.account)
-}
-
-func (c *customer) think(mean time.Duration) bool {
-	return c.idle(c.v.Lognormal(mean, thinkVariation))
 }
 
 // idle lets time pass in which the bank owes no answer. It returns false if the visit is over.
@@ -508,10 +530,7 @@ func (c *customer) tell(status string) {
 // leave ends the visit and records, for the audit, what the customer knows about the payment.
 func (c *customer) leave(v load.Verdict) load.Verdict {
 	now := c.v.Now()
-	if c.line != nil {
-		c.line.Close()
-		c.customers.Give(c.line)
-	}
+	c.hangUp()
 	if c.job.Trace && c.entered > 0 {
 		c.admissions.add(c.v.N, Admission{At: c.Start.Add(c.entered), Again: c.actedAgain(v)})
 	}

@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"os"
@@ -22,7 +23,7 @@ func visits(t *testing.T, b *bank, n int64, j Job) *Outcome {
 	var o *Outcome
 	synctest.Test(t, func(t *testing.T) {
 		b.t = t
-		j.Name, j.Seed, j.AtOnce, j.Measure, j.Connections = "test", 7, 1, time.Hour, 4
+		j.Name, j.Seed, j.AtOnce, j.Measure, j.Connections = "test", 7, 1, time.Hour, cmp.Or(j.Connections, 4)
 		if j.Customers.To == 0 {
 			j.Customers.To = 3
 		}

@@ -12,7 +12,7 @@
 // determine the customer, the payment, the idempotency key and the thinking times. Only what depends on the bank or on
 // the time differs: tokens and one-time codes.
 //
-// Apart from using a passkey, a customer does only what a browser without JavaScript can do:
+// Apart from using a passkey and the polls of Habits.Browser, a customer does only what a browser without JavaScript can do:
 // request addresses that came from a page or an answer,
 // send forms with their fields, keep cookies, and follow redirects and pages that reload themselves. If no answer comes
 // within the customer's patience, the customer closes the connection and sends the request again, while the bank

@@ -38,6 +38,13 @@ type Habits struct {
 	Own bool `json:"own,omitempty"`
 	// OwnOnceIn is Own from the first form on, so that a long line needs few connections.
 	OwnOnceIn bool `json:"ownOnceIn,omitempty"`
+	// Browser makes each visit cost what a browser with an empty cache does. It fetches the pages' resources, has
+	// connections of its own, and resumes its own TLS session when it connects again.
+	Browser bool `json:"browser,omitempty"`
+	// WidePercent of these browsers have a wide screen: they fetch the QR code, and poll while they show it.
+	WidePercent int `json:"widePercent,omitempty"`
+	// SkipsThinking makes the polls and new connections that the times of Think cause, without waiting for those times.
+	SkipsThinking bool `json:"skipsThinking,omitempty"`
 	// Repeats is the share of creates that an API client sends again although the first was answered: 0 to 1. Both must
 	// return the same payment.
 	Repeats float64 `json:"repeats"`

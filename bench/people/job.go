@@ -66,6 +66,7 @@ const (
 	toAdmitted
 	toMessage
 	toPhone
+	toResource
 	steps
 )
 
@@ -97,7 +98,7 @@ const StepAdmitted = "admitted visit"
 func (s step) String() string {
 	return [...]string{
 		"create", "repeat", "debit", "status", "sign-in page", "look at the line", StepLine, StepSignIn, "confirm page", "choose account", "code page", StepSend, "result page", "busy page", StepWord,
-		StepWordProfessional, StepWordMass, StepAdmitted, "ask for a message", "wait for the message",
+		StepWordProfessional, StepWordMass, StepAdmitted, "ask for a message", "wait for the message", "resource or poll of a page",
 	}[s]
 }
 
@@ -210,6 +211,9 @@ type Outcome struct {
 	Retries int64 `json:"retries"`
 	// Waited is how often a request had to wait for a connection.
 	Waited int64 `json:"waited"`
+	// Requests and Connections count those that customers have made, including the warm-up.
+	Requests    int64 `json:"requests,omitempty"`
+	Connections int64 `json:"connections,omitempty"`
 	// Prepared is how long the preparation took.
 	Prepared time.Duration `json:"prepared"`
 }
@@ -261,6 +265,8 @@ func (o *Outcome) Merge(p *Outcome) error {
 	o.Exhausted = o.Exhausted || p.Exhausted
 	o.Retries += p.Retries
 	o.Waited += p.Waited
+	o.Requests += p.Requests
+	o.Connections += p.Connections
 	o.Prepared = max(o.Prepared, p.Prepared)
 	return nil
 }
@@ -318,6 +324,9 @@ func (j *Job) steps() []step {
 	all := kinds[j.Kind]
 	if j.Gateway.URL != "" {
 		all = slices.Concat(all, []step{toMessage, toPhone})
+	}
+	if j.Habits.Browser {
+		all = slices.Concat(all, []step{toResource})
 	}
 	if j.Tiers && slices.Contains(all, toWord) {
 		return slices.Concat(all, []step{toWordProfessional, toWordMass})

@@ -21,7 +21,10 @@ func (h Habits) String() string {
 		return ""
 	}
 	var parts []string
-	if h.Think.Whole() > 0 {
+	if h.Browser {
+		parts = append(parts, fmt.Sprintf("fetch what a browser with an empty cache does (%d %% on a wide screen)", h.WidePercent))
+	}
+	if h.Think.Whole() > 0 && !h.SkipsThinking {
 		parts = append(parts, fmt.Sprintf("read and type for %v, %v and %v in the mean (sign-in, confirm, code)", h.Think.SignIn, h.Think.Confirm, h.Think.Code))
 	}
 	if h.Patience > 0 {

@@ -51,6 +51,9 @@ type sheet struct {
 	wait               time.Duration
 	late               bool   // in the line: the turn would come too late
 	follows            string // where the page goes by itself after wait, within the bank
+
+	resources []string // what a browser fetches to show the page
+	poll      string   // what its script requests again and again; empty: nothing
 }
 
 // pageWaitMax limits the wait that a page can ask for.

@@ -61,6 +61,8 @@ type Prepared struct {
 	confirmations notes[Confirmation]
 	signIns       notes[time.Time]
 	admissions    notes[Admission]
+	requests      atomic.Int64 // to the customer pages
+	keptInLine    atomic.Int64 // connections of browsers that wait in the line
 	retries       atomic.Int64
 	unserved      atomic.Int64
 	last          atomic.Int64 // when the last customer left, in nanoseconds since the start of the run

@@ -21,6 +21,8 @@ const passkeySuffix = "-passkey"
 // passCookie is the name of the cookie with a customer's pass or ticket for the waiting line.
 const passCookie = "netbank-pass"
 
+const acceptPage = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
+
 const payments = "/v1/payments/domestic-transfers"
 
 // appendRequestID appends the nth UUID (version 4) of a seed.
@@ -140,11 +142,13 @@ func (m *Maker) Program(b []byte, path string) []byte {
 	return append(b, "\r\nAccept: application/json\r\n\r\n"...)
 }
 
-func (m *Maker) page(b []byte, path string, c *cookies) []byte {
+func (m *Maker) page(b []byte, path string, c *cookies) []byte { return m.get(b, path, acceptPage, c) }
+
+func (m *Maker) get(b []byte, path, accept string, c *cookies) []byte {
 	b = append(b, "GET "...)
 	b = append(b, path...)
 	b = append(b, " HTTP/1.1\r\n"...)
-	b = m.browser(b, c)
+	b = m.browser(b, accept, c)
 	return append(b, "\r\n"...)
 }
 
@@ -152,7 +156,7 @@ func (m *Maker) form(b []byte, path string, c *cookies, fields []string) []byte 
 	b = append(b, "POST "...)
 	b = append(b, path...)
 	b = append(b, " HTTP/1.1\r\n"...)
-	b = m.browser(b, c)
+	b = m.browser(b, acceptPage, c)
 	var room [512]byte
 	body := room[:0]
 	for i := 0; i+1 < len(fields); i += 2 {
@@ -184,11 +188,14 @@ func appendEscaped(b []byte, value string) []byte {
 }
 
 // browser appends the headers that browsers send with every request and that a server has to parse.
-func (m *Maker) browser(b []byte, c *cookies) []byte {
+func (m *Maker) browser(b []byte, accept string, c *cookies) []byte {
 	b = append(b, "Host: "...)
 	b = append(b, m.CustomerHost...)
-	b = append(b, "\r\nUser-Agent: Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/142.0.0.0 Safari/537.36\r\n"+
-		"Accept: text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8\r\nAccept-Language: zh-CN,zh;q=0.9,en;q=0.8\r\n"...)
+	b = append(b, "\r\nUser-Agent: Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/142.0.0.0 Safari/537.36\r\nAccept: "...)
+	b = append(append(b, accept...), "\r\nAccept-Language: zh-CN,zh;q=0.9,en;q=0.8\r\n"...)
+	if accept != acceptPage { // pages are read, so a proxy must not compress them
+		b = append(b, "Accept-Encoding: gzip, deflate, br, zstd\r\n"...)
+	}
 	before := "Cookie: "
 	for _, k := range [...]struct{ name, suffix, value string }{{m.Cookie, "", c.session}, {m.Cookie, deviceSuffix, c.device}, {passCookie, "", c.pass}, {m.Cookie, passkeySuffix, c.passkey}} {
 		if k.value == "" {

@@ -2,6 +2,7 @@ package people
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"time"
 
@@ -71,7 +72,7 @@ func (p *Prepared) outcome(r *load.Result) *Outcome {
 		Name: p.job.Name, Load: r, Start: p.Start, Told: p.words.take(), Unsettled: p.unsettled.take(),
 		Confirmations: p.confirmations.take(), SignIns: p.signIns.take(), Admissions: p.admissions.take(), NextNumber: max(r.Next, p.from),
 		Retries: p.retries.Load(), Unserved: p.unserved.Load(), Prepared: p.took,
-		Waited: p.customers.Count().Waited + p.shop.Count().Waited,
+		Waited: p.customers.Count().Waited + p.shop.Count().Waited, Requests: p.requests.Load(), Connections: p.customers.Count().Opened,
 	}
 	if p.job.Kind == Confirm && p.job.AtOnce > 0 {
 		all := p.from + int64(len(p.ready)*p.job.of())
@@ -121,6 +122,10 @@ func (p *Prepared) served(v *load.Visit, do func(c *customer) load.Verdict) load
 		return failed("no customer was free")
 	}
 	c := &customer{Prepared: p, v: v, who: who, last: toEntry, sending: -1}
+	if p.job.Habits.Browser {
+		c.wide = 100*v.Uniform() < float64(p.job.Habits.WidePercent)
+		c.sessions = tls.NewLRUClientSessionCache(1)
+	}
 	verdict := c.leave(do(c))
 	for now, last := int64(v.Now()), p.last.Load(); now > last && !p.last.CompareAndSwap(last, now); last = p.last.Load() {
 	}

@@ -79,9 +79,13 @@ var bottlenecks = map[string]bottleneck{
 	},
 }
 
-func (n *bottleneck) defaults() Options {
+func (n *bottleneck) defaults(browsers bool) Options {
+	multiple := n.multiple
+	if browsers {
+		multiple = browsersMultiple
+	}
 	return Options{
-		Seconds: n.seconds, Multiples: []float64{n.multiple}, Customers: n.customers, CoreModel: n.core.model, CoreSpeed: n.core.speed,
+		Seconds: n.seconds, Multiples: []float64{multiple}, Customers: n.customers, CoreModel: n.core.model, CoreSpeed: n.core.speed,
 		Pace: float64(n.page) / float64(humanPage), Habits: "patient", Arms: []string{report.ArmOn}, Line: true,
 		RealHashes: n.passwords,
 	}
@@ -148,9 +152,14 @@ func (r *bottleneckRun) start(ctx context.Context) (err error) {
 		r.note("The core's peak was stated to the bank as its capacity.")
 	}
 	if r.passwords {
+		bank.Balancer = r.Balancer
+		bank.CustomerTLS = r.Browsers()
 		if r.peak, err = r.passwordPeak(ctx, bank); err != nil {
 			return err
 		}
+	}
+	if r.Rate > 0 {
+		r.Multiples = []float64{r.Rate / r.peak}
 	}
 	r.Do("starting a bank")
 	if err := r.raise(ctx, bank); err != nil {
@@ -159,14 +168,18 @@ func (r *bottleneckRun) start(ctx context.Context) (err error) {
 	return errors.Join(r.target.coreVariation(ctx, r.core.variation, r.Seed), r.setCoreSpeed(ctx, r.CoreSpeed))
 }
 
+func (r *bottleneckRun) think() people.Think {
+	return people.Think{SignIn: humanPage, Confirm: humanPage, Code: humanPage}.Times(r.Pace)
+}
+
 // job returns the customers of the calm traffic and of the rush.
 func (r *bottleneckRun) job() people.Job {
 	h := people.Patient()
-	h.Think = people.Think{SignIn: humanPage, Confirm: humanPage, Code: humanPage}.Times(r.Pace)
+	h.Think = r.think()
 	h.Patience, h.IgnoresWarning, h.OwnOnceIn = browserPatience, true, r.passwords
 	j := people.Job{
 		Kind: people.Flow, Curve: (&rush{lead: r.lead}).curve(r.calm*r.peak, r.Multiples[0]*r.peak), WarmUp: r.lead, Measure: r.measure(),
-		Grace: h.Watch + h.Patience, Habits: h, SLO: confirmObjective, Connections: customerConnections, Trace: true, Dismiss: true,
+		Grace: h.Watch + h.Patience, Habits: r.inBrowser(h), SLO: confirmObjective, Connections: customerConnections, Trace: true, Dismiss: true,
 	}
 	if r.gateway != (people.Gateway{}) {
 		j.Gateway = r.gateway
@@ -199,6 +212,9 @@ func (r *bottleneckRun) rushOfCustomers(ctx context.Context) error {
 	}
 	if sent := stepNamed(p, "create").Completed; float64(sent) < reaching*float64(p.Offered) {
 		r.void("the shop could send only %d of %d customers to the bank, so the machine was measured; use an idle one", sent, p.Offered)
+	}
+	if lost := p.Reasons[load.Reason(load.ErrBalancer)]; float64(lost) > (1-reaching)*float64(p.Offered) {
+		r.void("%d of %d customers got the balancer's error page, so its processor was measured; use a lower --rate", lost, p.Offered)
 	}
 	r.settledHeadline(p, to, job.Habits.Think.Whole())
 	if r.passwords {

@@ -17,7 +17,21 @@ const (
 	peakAtOnce = 8
 	// scaledSpan is the end of the rush, from the command scale out on. The gain counts from gainFrom to gainTo of it.
 	scaledSpan, gainFrom, gainTo = 40 * time.Second, 20 * time.Second, 30 * time.Second
+	// widePercent is the assumed share of customers at a computer, as in a rehearsal.
+	widePercent = 30
+	// browsersMultiple is low, because generator and balancer compute all their handshakes on one processor.
+	browsersMultiple = 2
 )
+
+// Browsers reports whether the run's customers fetch all that a browser fetches, over TLS.
+func (o *Options) Browsers() bool { return bottlenecks[o.Bottleneck].passwords && !o.PagesOnly }
+
+// inBrowser gives customers a browser, if the run has browsers.
+func (r *bottleneckRun) inBrowser(h people.Habits) people.Habits {
+	h.Browser = r.Browsers()
+	h.WidePercent = widePercent
+	return h
+}
 
 // passwordPeak measures whole payments at a bank of its own, so that the rush meets a cold one.
 func (r *bottleneckRun) passwordPeak(ctx context.Context, bank Bank) (float64, error) {
@@ -33,6 +47,7 @@ func (r *bottleneckRun) passwordPeak(ctx context.Context, bank Bank) (float64, e
 		Name: "peak", What: "whole payments on one processor, without a line", Server: "bank", Unit: "payments", RequestsEach: requestsEach[people.Flow],
 	}, people.Job{
 		Kind: people.Flow, AtOnce: peakAtOnce, Connections: peakAtOnce, WarmUp: span / 2, Measure: span, Grace: overloadGrace,
+		Habits: r.inBrowser(people.Habits{Think: r.think(), SkipsThinking: true}),
 	})
 	if err != nil {
 		return 0, err

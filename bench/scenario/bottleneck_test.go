@@ -26,7 +26,10 @@ func TestArrivalsGoOnUntilTheGeneratorIsFull(t *testing.T) {
 	}
 	f("expiry", 50, 200*120, 30*time.Second, 90*time.Second)
 	f("unstated-150", 200, 20*30+50_000, 0, 35*time.Second)
-	f("passwords", 20, 200*105, 0, 35*time.Second)
+	f("passwords", 20, 40*105, 0, 35*time.Second)
+	if o := overload().With(Options{Bottleneck: "passwords", PagesOnly: true}, false); o.Browsers() || o.Multiples[0] != 10 {
+		t.Errorf("with only the pages: %+v", o)
+	}
 	f("slow-gateway", 60, 60*90, 0, 45*time.Second)
 }
 

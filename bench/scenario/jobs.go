@@ -147,6 +147,9 @@ func (b *bench) together(ctx context.Context, phases []report.Phase, jobs []peop
 		if len(jobs[i].Curve) > 0 {
 			p.Loop = "open"
 		}
+		if jobs[i].Habits.Browser && o.NextNumber > 0 {
+			p.RequestsEach = 1 + int(o.Requests/o.NextNumber) // with the shop's
+		}
 		b.take(p, o.Load, before)
 		if err := o.Void(); err != nil && o.Load.Void() == nil {
 			b.void("%s: %v", p.Name, err)

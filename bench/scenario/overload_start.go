@@ -56,7 +56,7 @@ func (s *Scenario) withRush(o Options, short bool) Options {
 		if short {
 			o.Seconds = cmp.Or(o.Seconds, n.seconds/2)
 		}
-		defaults := n.defaults().over(common)
+		defaults := n.defaults(o.Browsers()).over(common)
 		defaults.CoreSeats = n.core.seats // even if that is 0
 		return o.over(defaults)
 	}

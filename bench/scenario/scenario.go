@@ -72,6 +72,7 @@ type Bank struct {
 	Passkeys      bool     // customers reach the bank under a host name, which passkeys need; provide Target.Gateway
 	Mandates      bool     // provide Target.Gateway
 	Messages      bool     // every payment needs a code by message; provide Target.Gateway
+	CustomerTLS   bool     // the customer pages have TLS
 	Pinned        bool     // a cluster whose one coordinator has a processor to itself; an added worker runs on another
 	Hello         bool     // provide Target.Hello and Target.HelloTLS even for a bank with several nodes
 	Tiers         bool     // a fifth of the customers have the professional edition; otherwise all have the mass edition
@@ -141,6 +142,7 @@ type Options struct {
 	Arms        []string  // for overload and core-weather: report.ArmOn, report.ArmOff, and names of Fronts
 	Fronts      []Front   // for overload and core-weather
 	Habits      string    // of customers in overload and core-weather: patient or impatient
+	PagesOnly   bool      // for the bottleneck passwords: no TLS, and none of the pages' resources
 	RealHashes  bool      // for overload and core-weather: passwords are checked with the product's hashes
 	Pace        float64   // factor on customers' thinking times
 	Cold        bool      // for overload: each load meets a bank that has just started
@@ -162,7 +164,7 @@ type Options struct {
 	WorkerSignIns float64 // for scale-out: passwords that a worker can check per second
 	Settle        float64 // for scale-out: seconds after a command until sign-ins are counted again; HAProxy gives a new worker its full share after 5
 	KillLeader    bool    // for scale-out: kill the leader when the request is committed
-	Balancer      string  // for scale-out: own or haproxy
+	Balancer      string  // for scale-out and the bottleneck passwords: own or haproxy
 
 	MandateShare float64 // for singles-day-2010: the share of customers who pay by mandate
 	NoMandates   bool    // the share is 0, not the default

@@ -83,11 +83,12 @@ type Dev struct {
 	ScaleAuto    string        `help:"Add and remove workers automatically, as with 'netbank serve', for example max=8." placeholder:"max=N,..."`
 	CampaignLead time.Duration `help:"How long before a campaign needs them workers are started. Default: that of 'netbank serve'."`
 
-	NoPhone    bool   `help:"Do not run the demo phone, which keeps all customers in memory." hidden:""`
-	Tiers      bool   `help:"Give every fifth demo customer the professional edition (tier 0). For a new data directory." hidden:""`
-	TOTPMax    string `help:"--totp-max of the bank." hidden:""`
-	Gateway    string `help:"--message-gateway of the bank, instead of the demo's." hidden:""`
-	CoreNoSync bool   `help:"Let the core answer before its record is on disk. For measurements only; mention it with the results." hidden:""`
+	NoPhone     bool   `help:"Do not run the demo phone, which keeps all customers in memory." hidden:""`
+	Tiers       bool   `help:"Give every fifth demo customer the professional edition (tier 0). For a new data directory." hidden:""`
+	TOTPMax     string `help:"--totp-max of the bank." hidden:""`
+	Gateway     string `help:"--message-gateway of the bank, instead of the demo's." hidden:""`
+	CoreNoSync  bool   `help:"Let the core answer before its record is on disk. For measurements only; mention it with the results." hidden:""`
+	CustomerTLS bool   `help:"Serve the customer pages with TLS, at HAProxy and at the nodes. For measurements only." hidden:""`
 	// BehindAddr is the customer address of a bank of one process when its caller puts something else at CustomerAddr.
 	BehindAddr string `kong:"-"`
 	// BalancerLog takes the balancer's warnings; nil: standard error.
@@ -245,11 +246,14 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	cert, key, ca := d.ServerFiles()
 	args := []string{
 		"bank", "--kek-file", d.path("kek"), "--operator-token-file", d.OperatorTokenFile(),
-		"--bank-name", "Demo Bank 示例银行", "--customer-url", "http://" + d.CustomerAddr,
+		"--bank-name", "Demo Bank 示例银行", "--customer-url", d.customerURL(d.CustomerAddr),
 		"--partner-cert", cert, "--partner-key", key, "--partner-ca", ca, "--password-hash", d.PasswordHash,
 		"--message-gateway", cmp.Or(d.Gateway, "http://"+d.ShopAddr+messagesPath), "--message-gateway-token-file", d.path(gatewayToken),
 	}
 	args = slices.Concat(args, n.Flags(), d.connectorArgs())
+	if d.CustomerTLS {
+		args = append(args, "--customer-cert", cert, "--customer-key", key)
+	}
 	if !d.NoPhone {
 		args = append(args, "--demo-file", d.path(demo.Name))
 	}
@@ -291,6 +295,14 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 		args = append(args, "--currencies", d.Currencies)
 	}
 	return args
+}
+
+// customerURL returns the URL of the customer pages at the balancer's or a node's address.
+func (d *Dev) customerURL(addr string) string {
+	if d.CustomerTLS {
+		return "https://" + addr
+	}
+	return "http://" + addr
 }
 
 // logs returns the log files of the child processes.
@@ -335,8 +347,12 @@ func (d *Dev) demoFile() *demo.Demo {
 		people = append(people, d.customer(n, "").Identity)
 	}
 	site := "http://" + d.ShopAddr
+	pages := demo.Customer{URL: d.customerURL(d.CustomerAddr)}
+	if d.CustomerTLS {
+		pages.CA = "pki/" + caFile
+	}
 	return &demo.Demo{
-		Version: demo.Version, Customer: demo.Customer{URL: "http://" + d.CustomerAddr},
+		Version: demo.Version, Customer: pages,
 		Partner: demo.Partner{
 			URL: "https://" + d.PartnerAddr, CA: "pki/" + caFile, Cert: "pki/" + programCert, Key: "pki/" + programKey,
 			RedirectURI: site + "/return", NotificationURI: "http://" + d.NotifyAddr + "/webhook", WebhookSecret: d.webhookSecret,

@@ -32,8 +32,8 @@ func haproxyHost(i int) string { return fmt.Sprintf("127.0.1.%d", i+1) }
 
 func (d *Dev) haproxySocket() string { return d.path("haproxy.sock") }
 
-// haproxyProgram finds HAProxy, which packages often install outside the PATH of ordinary users.
-func haproxyProgram() (string, error) {
+// HAProxyProgram finds HAProxy, which packages often install outside the PATH of ordinary users.
+func HAProxyProgram() (string, error) {
 	for _, name := range []string{haproxyName, filepath.Join("/usr/sbin", haproxyName)} {
 		if path, err := exec.LookPath(name); err == nil {
 			return path, nil
@@ -50,13 +50,13 @@ func (d *Dev) checkHAProxy() error {
 	if socket := d.haproxySocket(); len(socket) > socketPathMax {
 		return fmt.Errorf("--data-dir is too long: the path of HAProxy's socket, %s, has %d bytes and may have at most %d; choose a shorter directory", socket, len(socket), socketPathMax)
 	}
-	_, err := haproxyProgram()
+	_, err := HAProxyProgram()
 	return err
 }
 
 // haproxy returns HAProxy as a child process of the demo bank.
 func (d *Dev) haproxy() (*child, error) {
-	program, err := haproxyProgram()
+	program, err := HAProxyProgram()
 	if err != nil {
 		return nil, err
 	}
@@ -74,6 +74,13 @@ func (d *Dev) haproxy() (*child, error) {
 	}
 	for i := range d.Nodes {
 		env = append(env, fmt.Sprintf("NETBANK_COORDINATOR_%d=%s", i+1, haproxyHost(i)))
+	}
+	if d.CustomerTLS {
+		cert, _, ca := d.ServerFiles()
+		if err := os.Symlink(serverKeyFile, cert+".key"); err != nil && !os.IsExist(err) { // where HAProxy looks for the key
+			return nil, fmt.Errorf("lab: %w", err)
+		}
+		env = append(env, "NETBANK_CUSTOMERS_CRT="+cert, "NETBANK_CUSTOMER_CA="+ca)
 	}
 	if d.WorkersFirst {
 		env = append(env, "NETBANK_WORKERS_FIRST=1")

@@ -192,7 +192,7 @@ func (d *Dev) memberArgs(m *harness.Node, replacement bool) []string {
 func (d *Dev) entry(m *harness.Node, pid int) demo.Node {
 	dir, _ := filepath.Rel(d.DataDir, m.Dir)
 	return demo.Node{
-		Name: m.Name, Role: m.Role, PID: pid, CustomerURL: "http://" + m.Customer, PartnerURL: "https://" + m.Partner, OperatorURL: "http://" + m.Operator,
+		Name: m.Name, Role: m.Role, PID: pid, CustomerURL: d.customerURL(m.Customer), PartnerURL: "https://" + m.Partner, OperatorURL: "http://" + m.Operator,
 		PeerAddr: m.Peer, DataDir: dir, Log: dir + ".log",
 	}
 }

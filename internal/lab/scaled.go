@@ -104,10 +104,10 @@ func WhileLocked(path string, end func()) error {
 	return nil
 }
 
-// now lists the running workers, including those that are stopping. Behind HAProxy it lists none: the leader that has
-// started a worker gives it its own host address and tells HAProxy, and `netbank scale status` shows it.
+// now lists the running workers, including those that are stopping. Behind HAProxy a worker has the host address of the
+// leader that has started it. With several coordinators that is not known here, so it lists none.
 func (s *scaled) now(ctx context.Context) (all []*harness.Node, processes []int) {
-	if s.dev.behindHAProxy() {
+	if s.dev.behindHAProxy() && s.dev.Nodes > 1 {
 		return nil, nil
 	}
 	standing, err := s.local.Status(ctx)
@@ -124,7 +124,11 @@ func (s *scaled) now(ctx context.Context) (all []*harness.Node, processes []int)
 
 // scaledAt returns the worker in a place, as its coordinator starts it.
 func (d *Dev) scaledAt(slot int) *harness.Node {
-	addrs := nodeAddrs("127.0.0.1", d.scalePort()+(slot-1)*config.WorkerPorts)
+	host := "127.0.0.1"
+	if d.behindHAProxy() {
+		host = haproxyHost(0)
+	}
+	addrs := nodeAddrs(host, d.scalePort()+(slot-1)*config.WorkerPorts)
 	n := harness.NewNode(d.path(scaledDir), fmt.Sprintf("worker-%d", slot), ops.RoleWorker, addrs...)
 	n.Name = fmt.Sprintf("scaled-%d", slot) // the demo's own workers have the other names
 	return n

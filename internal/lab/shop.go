@@ -26,7 +26,7 @@ func (d *Dev) newShop() (*shop.Shop, error) {
 	if err != nil {
 		return nil, err
 	}
-	links := shop.Links{Bank: "http://" + d.CustomerAddr}
+	links := shop.Links{Bank: d.customerURL(d.CustomerAddr)}
 	if !d.NoPhone {
 		links.Phone = "http://" + d.OperatorAddr + "/demo-phone"
 	}

@@ -37,6 +37,10 @@ func TestComputerAndPhone(t *testing.T) {
 	}
 	part("ThePhonePaysAndTheComputerReturnsToTheShop", "en", true, scanAndPay)
 	part("WithoutJavaScriptALinkReturns", "en", false, scanWithoutScript)
+	part("TheLoadGeneratorRequestsTheSame", "en", true, func(computer, phone *visitor) {
+		computer.compareWithGenerator(100)
+		phone.compareWithGenerator(0)
+	})
 	part("EitherSideCancels", "en", true, scanAndCancel)
 	for _, language := range []string{"en", "zh-CN"} {
 		part("AxeFindsNothing_"+language, language, true, func(computer, phone *visitor) { lookAtTheScan(computer, phone, language) })
@@ -45,7 +49,7 @@ func TestComputerAndPhone(t *testing.T) {
 	part("TheLineHasClosedBeforeTheScan", "en", true, scanBeforeALine)
 }
 
-// scan reads the QR code from a screenshot, with another library than the one that made it.
+// scan reads the QR code from a screenshot.
 func (v *visitor) scan() string {
 	v.t.Helper()
 	v.until("the QR code is there", func() bool {

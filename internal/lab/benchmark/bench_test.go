@@ -314,9 +314,14 @@ func TestOverloadMeasuresBottlenecks(t *testing.T) {
 	f := func(name, multiple, step string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := measured(t, "overload", "--bottleneck", name, "--multiples", multiple, "--seconds", "2", "--pace", "0.001", "--customers", "300")
+			r := measured(t, "overload", "--bottleneck", name, "--multiples", multiple, "--seconds", "2", "--pace", "0.001", "--customers", "300",
+				"--balancer", "own") // on a starved machine, HAProxy gives up its handshakes
 			if !slices.ContainsFunc(r.Phase(name).Steps, func(s report.Step) bool { return s.Name == step && s.Completed > 0 }) {
 				t.Errorf("nobody completed %q: %v", step, r.Phase(name).Reasons)
+			}
+			fetched := slices.ContainsFunc(r.Phase(name).Steps, func(s report.Step) bool { return strings.HasPrefix(s.Name, "resource") && s.Completed > 0 })
+			if browsers := name == "passwords"; fetched != browsers || r.Setting.CustomerTLS != browsers {
+				t.Errorf("resources fetched: %v; TLS: %v", fetched, r.Setting.CustomerTLS)
 			}
 		})
 	}

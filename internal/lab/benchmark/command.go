@@ -42,6 +42,7 @@ type Command struct {
 	NoLine        bool          `help:"Refuse new customers when too many come, instead of letting them wait in line." group:"overload, peers-overload, singles-day-2010, soak, campaign:"`
 	Waiting       int           `help:"Customers waiting in line. 0: as defined by the scenario." group:"waiting-room:"`
 	MandateShare  *float64      `help:"Share of the customers who pay by mandate, at least 0 and below 1. Default: 0.2." group:"singles-day-2010:"`
+	PagesOnly     bool          `help:"With --bottleneck passwords: fetch only the pages, without TLS, instead of all that a browser fetches." group:"overload:"`
 	RealHashes    bool          `help:"Check passwords with the product's hashes instead of cheap ones." group:"overload, peers-overload, core-weather, singles-day-2010:"`
 	Pace          float64       `help:"Multiply the time that customers need for reading and typing by this. 0: as defined by the scenario."`
 	Cold          bool          `help:"Offer each load to a bank that has just started, and not after calm traffic." group:"overload, peers-overload:"`
@@ -63,8 +64,8 @@ type Command struct {
 	WorkerSignIns float64       `help:"Passwords that each worker can check per second. 0: 15." group:"scale-out, campaign:"`
 	Settle        float64       `help:"In scale-out, seconds to wait after each command before sign-ins are counted. 0: 6, the time that balancers need to use new workers fully. In campaign, seconds by which workers are started ahead. 0: 12." group:"scale-out, campaign:"`
 	KillLeader    bool          `help:"Kill the leader as soon as the request for more workers is recorded." group:"scale-out:"`
-	Balancer      string        `help:"Balancer in front of the nodes: own (part of the lab) or haproxy (must be installed)." enum:"own,haproxy," default:"" group:"scale-out, campaign:"`
-	Rate          float64       `help:"Customers per second; in campaign, those during the sale. 0: as defined by the scenario." group:"failover, rolling, scale-out, campaign:"`
+	Balancer      string        `help:"Balancer in front of the nodes: own (part of the lab) or haproxy (must be installed). In overload it is for --bottleneck passwords, which takes haproxy if that is installed." enum:"own,haproxy," default:"" group:"scale-out, campaign, overload:"`
+	Rate          float64       `help:"Customers per second; in campaign, those during the sale; in overload, those of a --bottleneck, instead of --multiples. 0: as defined by the scenario." group:"failover, rolling, scale-out, campaign, overload:"`
 	Down          float64       `help:"Seconds until a killed node is restarted. 0: as defined by the scenario." group:"failover, scale-out:"`
 	WebhookDelay  time.Duration `help:"How long the partner takes to answer a webhook. 0: 20ms."`
 	NoWebhooks    bool          `help:"Create redirect payments without a notification address."`
@@ -164,7 +165,7 @@ func (c *Command) claim() (out string, err error) {
 func (c *Command) options() (scenario.Options, error) {
 	o := scenario.Options{
 		Seconds: c.Seconds, Connections: c.Connections, Customers: c.Customers, Seed: c.Seed, OpenShare: c.OpenShare, CoreModel: c.CoreModel, CoreSeats: c.CoreSeats, CoreFixed: c.CoreFixed,
-		CoreSync: c.CoreSync, Multiples: c.Multiples, Habits: c.Habits, RealHashes: c.RealHashes, Pace: c.Pace,
+		CoreSync: c.CoreSync, Multiples: c.Multiples, Habits: c.Habits, RealHashes: c.RealHashes, PagesOnly: c.PagesOnly, Pace: c.Pace,
 		Cold: c.Cold, Human: c.Human, CoreSpeed: c.CoreSpeed, NoLine: c.NoLine, Waiting: c.Waiting, WebhookDelay: c.WebhookDelay, NoWebhooks: c.NoWebhooks,
 		RecommendedWebhooks: c.RecommendedWebhooks, Bottleneck: c.Bottleneck,
 		Nodes: c.Nodes, Workers: c.Workers, Debits: c.Debits, Kills: c.Kills, Rate: c.Rate, Down: c.Down,
@@ -276,6 +277,13 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 	if err != nil {
 		return nil, err
 	}
+	listener := "The customer listener is plain HTTP, as it is behind a balancer that ends TLS."
+	if o.Browsers() {
+		listener = "The customer listener has TLS. HAProxy ends the customers' TLS and begins its own; the lab's balancer leaves every handshake to the node."
+		if _, err := lab.HAProxyProgram(); err == nil {
+			o.Balancer = cmp.Or(o.Balancer, "haproxy")
+		}
+	}
 	var shown scenario.Progress
 	if !c.Quiet {
 		c.say("%s: %s", s.Name, s.Help)
@@ -294,7 +302,7 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 	result.Setting = report.Setting{
 		Nodes: max(o.Nodes, 1), Workers: o.Workers, Connections: o.Connections, Seconds: o.Seconds, Customers: o.Customers, PartnerTLS: "mutual, version 1.3, kept-alive connections",
 		PasswordHash: r.hashes(), CoreModel: o.CoreModel, CoreSpeed: o.CoreSpeed, CoreSync: o.CoreSync, CoreSeats: o.CoreSeats,
-		CoreSought: !o.CoreFixed, JournalSync: true, GeneratorShares: true,
+		CoreSought: !o.CoreFixed, JournalSync: true, GeneratorShares: true, CustomerTLS: o.Browsers(),
 		Processes: r.kinds(o, c.Generators), WorkerSignIns: o.WorkerSignIns, Balancer: strings.TrimPrefix(o.Balancer, "own"),
 		Webhooks: !o.NoWebhooks, WebhookSeconds: o.WebhookDelay.Seconds(), RecommendedWebhooks: o.RecommendedWebhooks,
 	}
@@ -303,7 +311,7 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 	}
 	result.Notes = append(append(result.Notes, notes...),
 		"Bank, core, generator and whatever stands beside them share one machine: the bank has what the others leave it. Processor time by process is in the table above.",
-		"The customer listener is plain HTTP, as it is behind a balancer that ends TLS. The partner listener is mutual TLS 1.3.",
+		listener+" The partner listener is mutual TLS 1.3.",
 		"Loopback has no latency to speak of and no loss.",
 	)
 	if slices.Contains(r.hashKinds, "cheap") {
@@ -345,6 +353,8 @@ func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 	addIf(o.RealHashes, "--real-hashes")
 	addIf(o.NoLine, "--no-line")
 	addIf(o.Bottleneck != "", "--bottleneck %s", o.Bottleneck)
+	addIf(o.PagesOnly, "--pages-only")
+	addIf(o.Bottleneck != "" && o.Balancer != "", "--balancer %s", o.Balancer)
 	addIf(o.Human, "--human")
 	addIf(o.Cold, "--cold")
 	addIf(o.Core != "", "--core %s", o.Core)

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"netbank/bench/load"
 	"netbank/cluster/gate"
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
@@ -45,9 +46,10 @@ type Diagnosis struct {
 	Reached  int      `json:"reached"` // always measured
 	Cause    Cause    `json:"cause"`
 	Evidence string   `json:"evidence"`
-	Seats    *Need    `json:"seats,omitempty"`   // missing: too little was paid to tell
-	Workers  *Need    `json:"workers,omitempty"` // the same
-	Advice   []string `json:"advice"`            // with commands between backquotes
+	Seats    *Need    `json:"seats,omitempty"`    // missing: too little was paid to tell
+	Workers  *Need    `json:"workers,omitempty"`  // the same
+	Balancer *Need    `json:"balancer,omitempty"` // its processors; missing: no step was sustained
+	Advice   []string `json:"advice"`             // with commands between backquotes
 }
 
 const (
@@ -58,6 +60,8 @@ const (
 	seatsReserve = 1.5
 	// congested is how many times slower than at its best a core is when calls queue in it.
 	congested = 1.5
+	// HAProxy's processor time for a new connection, with TLS to browser and node, and for a request (docs/install.md#size-the-machines).
+	handshakeMillis, requestMillis = 2.5, 0.3
 	// lagMaxMillis is far above the delays of a busy scheduler.
 	lagMaxMillis = 100
 	cannotTell   = "The rehearsal cannot tell what bound the rate. "
@@ -67,6 +71,9 @@ const (
 func Diagnose(wanted int, steps []Step, policy *ops.Policy) Diagnosis {
 	d := Diagnosis{Wanted: wanted, Cause: Unfinished, Evidence: "The run ended before it found a limit.", Advice: []string{}}
 	held, short := bracket(steps)
+	if held != nil && held.Arrivals > 0 {
+		d.Balancer = held.balancerNeed(wanted)
+	}
 	if held != nil && held.Rate >= wanted {
 		d.Reached, d.Cause, d.Evidence = wanted, None, "The bank kept up with every way to pay."
 		d.Seats = &Need{roundUp(held.Paid * held.CoreMillis / 1000), measured, fmt.Sprintf("taken by payments on average, of %d allowed", held.Ceiling)}
@@ -93,6 +100,17 @@ func Diagnose(wanted int, steps []Step, policy *ops.Policy) Diagnosis {
 	}
 	d.advise(short, paidMax, policy)
 	return d
+}
+
+// balancerNeed is always calculated, because the bank does not see its balancer's load.
+func (s *Step) balancerNeed(wanted int) *Need {
+	scale := float64(wanted) / float64(s.Arrivals)
+	handshakes := scale * float64(s.Connections)
+	requests := scale * float64(s.Requests+s.Arrivals) // each arrival is also a partner's request
+	return &Need{
+		roundUp((handshakes*handshakeMillis + requests*requestMillis) / 1000 / full), calculated,
+		fmt.Sprintf("processors, for %.0f new TLS connections × %v ms and %.0f requests × %v ms a second; a line needs more", handshakes, handshakeMillis, requests, requestMillis),
+	}
 }
 
 func roundUp(x float64) int { return int(math.Ceil(x)) }
@@ -204,6 +222,9 @@ func (d *Diagnosis) calculate(held *Step, unloadedMillis float64) {
 
 func (d *Diagnosis) advise(short *Step, paidMax int, policy *ops.Policy) {
 	add := func(format string, count int) { d.Advice = append(d.Advice, fmt.Sprintf(format, count)) }
+	if short.many(short.Reasons[load.Reason(load.ErrBalancer)]) {
+		d.Advice = append(d.Advice, "Many customers got the balancer's error page. If the nodes were up, give the balancer more processors.")
+	}
 	switch d.Cause {
 	case Generator:
 		d.Advice = append(d.Advice, "Share the load among other machines: add `--generator 'ssh HOST netbank-lab'` for each.")
@@ -215,7 +236,7 @@ func (d *Diagnosis) advise(short *Step, paidMax int, policy *ops.Policy) {
 		add("Import the partner with createsPerSecond and debitsPerSecond above %d, and without a low openPaymentsMax.", d.Wanted)
 		return
 	case Unknown:
-		d.Advice = append(d.Advice, "This is no reason to lower the core's capacity. Rehearse again with a longer --step, on machines that do nothing else, and watch `netbank status --watch`.")
+		d.Advice = append(d.Advice, "This is no reason to lower the core's capacity. Rehearse again with a longer --step, on machines that do nothing else, and watch `netbank status --watch` and the balancer's processors.")
 		return
 	case Failures:
 		d.Advice = append(d.Advice, "Check the test accounts' balances and the bank's limits, and watch `netbank status --watch` during a run with a longer --step.")

@@ -157,3 +157,16 @@ func TestTheBusiestCoordinatorIsAsBusyAsItReports(t *testing.T) {
 		t.Errorf("the busiest of %d coordinators is %v busy", s.Coordinators, s.LeaderBusy)
 	}
 }
+
+func TestDiagnose_SizesTheBalancerByWhatBrowsersHaveSent(t *testing.T) {
+	held := Step{Rate: 100, Paid: 100, Sustained: true, Arrivals: 1000, Connections: 2000, Requests: 11_000}
+	want := []string{"balancer needs  3 (calculated", "400 new TLS connections", "2400 requests"}
+	checkReport(t, []Step{held}, ops.Policy{}, Unfinished, want...)
+	held.Rate = 200
+	checkReport(t, []Step{held}, ops.Policy{}, None, want...)
+	unreached := func(s *Step) { s.Reasons = map[string]int64{"the balancer's error page": 100} }
+	checkReport(t, twice(shortfall(50, 3, unreached)), ops.Policy{}, Unknown, "give the balancer more processors")
+	if d := Diagnose(200, []Step{shortfall(25, 3)}, new(ops.Policy)); d.Balancer != nil || len(d.Advice) > 1 {
+		t.Errorf("without a sustained step: %+v", d.Balancer)
+	}
+}

@@ -64,6 +64,9 @@ func (r *Report) answers() []report.Headline {
 			report.Headline{Name: "seats needed", Value: float64(r.Seats.Count), Unit: r.Seats.Basis, Text: r.Seats.How},
 			report.Headline{Name: "workers needed", Value: float64(r.Workers.Count), Unit: r.Workers.Basis, Text: r.Workers.How})
 	}
+	if r.Balancer != nil {
+		all = append(all, report.Headline{Name: "balancer needs", Value: float64(r.Balancer.Count), Unit: r.Balancer.Basis, Text: r.Balancer.How})
+	}
 	return all
 }
 

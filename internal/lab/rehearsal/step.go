@@ -22,6 +22,8 @@ type Step struct {
 
 	// The generator's counts, of the whole step.
 	Arrivals    int64            `json:"arrivals"`
+	Requests    int64            `json:"requests"`    // of browsers
+	Connections int64            `json:"connections"` // that browsers opened
 	Failed      int64            `json:"failed"`
 	Unsent      int64            `json:"unsent"`      // for lack of memory, files or ports
 	Reasons     map[string]int64 `json:"reasons"`     // of all that were not paid
@@ -87,6 +89,8 @@ func NewStep(rate, seconds int, outcomes []*people.Outcome) Step {
 		all = balance{all.offered + way.offered, all.paid + way.paid, all.underWay + way.underWay}
 		s.Sustained, s.PaidBy[o.Name], completed = s.Sustained && way.even(), way.paid/measured, completed+r.Completed
 		s.Arrivals += r.Offered
+		s.Requests += o.Requests
+		s.Connections += o.Connections
 		s.Failed += r.Failed - o.Unserved // customers run out only when the bank keeps them waiting
 		s.Unsent += r.Dropped + r.Reasons[load.Reason(syscall.EMFILE)] + r.Reasons[load.Reason(syscall.EADDRNOTAVAIL)]
 		s.LagMillis = max(s.LagMillis, r.Lag.ValueAtPercentile(90)/1e6)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"netbank/bench/report"
@@ -20,12 +21,13 @@ import (
 
 // Rehearse is the command that runs a sale against a staging installation.
 type Rehearse struct {
-	Rate      int           `help:"Payments a second that the bank is to stand." required:"" placeholder:"N"`
-	Debits    int           `help:"Percentage of the payments that are debits under a mandate." default:"50"`
-	Passkeys  int           `help:"Percentage that is confirmed with a passkey. The rest takes a password and a code." default:"20"`
-	Step      time.Duration `help:"How long each rate is offered." default:"30s"`
-	Generator []string      `help:"Shell command that runs netbank-lab, such as 'ssh load1 netbank-lab'. Repeat it for each generator that is to share the load. Default: this process makes all of it." sep:"none" placeholder:"COMMAND"`
-	Out       string        `help:"Folder for the report. Default: results/rehearsal-DATE-TIME." type:"path" placeholder:"DIR"`
+	Rate        int           `help:"Payments a second that the bank is to stand." required:"" placeholder:"N"`
+	Debits      int           `help:"Percentage of the payments that are debits under a mandate." default:"50"`
+	Passkeys    int           `help:"Percentage that is confirmed with a passkey. The rest takes a password and a code." default:"20"`
+	WideScreens int           `help:"Percentage of the customers whose screen is wide enough for the QR code." default:"30"`
+	Step        time.Duration `help:"How long each rate is offered." default:"30s"`
+	Generator   []string      `help:"Shell command that runs netbank-lab, such as 'ssh load1 netbank-lab'. Repeat it for each generator that is to share the load. Default: this process makes all of it." sep:"none" placeholder:"COMMAND"`
+	Out         string        `help:"Folder for the report. Default: results/rehearsal-DATE-TIME." type:"path" placeholder:"DIR"`
 	stagingFlags
 }
 
@@ -36,7 +38,7 @@ func (*Rehearse) Help() string {
   netbank-lab rehearse bank --rate 2000 --accounts accounts.csv \
       --generator 'ssh load1 netbank-lab' --generator 'ssh load2 netbank-lab'
 
-It enrols test customers, raises the rate in steps, audits the payments, and removes the customers again, also after Ctrl-C. The report names the rate reached, what bound it, and the seats and workers that --rate needs.
+It enrols test customers, raises the rate in steps, audits the payments, and removes the customers again, also after Ctrl-C. The report names the rate reached, what bound it, and the seats, workers and balancer's processors that --rate needs.
 
 Money moves, so it says how much and asks first. The exit code is 0 only if the rate was reached and the audit found nothing.`
 }
@@ -55,6 +57,8 @@ func (r *Rehearse) Run() error {
 		return exit.Usage("--rate is %d; it must be 1 to %d", r.Rate, rehearsalRateMax)
 	case r.Debits < 0 || r.Passkeys < 0 || r.Passkeys > 100-r.Debits:
 		return exit.Usage("--debits is %d and --passkeys %d; each must be 0 or more, and their sum at most 100", r.Debits, r.Passkeys)
+	case r.WideScreens < 0 || r.WideScreens > 100:
+		return exit.Usage("--wide-screens is %d; it must be 0 to 100", r.WideScreens)
 	case r.Step < rehearsalStepMin || r.Step > rehearsalStepMax:
 		return exit.Usage("--step is %v; it must be %v to %v", r.Step, rehearsalStepMin, rehearsalStepMax)
 	case rehearsal.PaymentsMax(r.Rate, int(r.Step.Seconds())) > rehearsalPaymentsMax:
@@ -106,6 +110,12 @@ func (r *Rehearse) rehearse(ctx context.Context, s *sale) error {
 // notes says what a reader must know to judge the figures.
 func (s *sale) notes(runErr error) []string {
 	notes := []string{fmt.Sprintf("The mix: %d %% passwords, %d %% passkeys, %d %% debits. No text message and no webhook was sent.", s.mix[byPassword], s.mix[byPasskey], s.mix[byDebit])}
+	if s.mix[byDebit] < 100 {
+		notes = append(notes, fmt.Sprintf("Each customer fetched what a browser with an empty cache does, %d %% of them on a wide screen.", s.options.WideScreens))
+		if !strings.HasPrefix(s.bank.Customer.URL, "https:") {
+			notes = append(notes, "The customer pages have no TLS here, so its cost was not measured.")
+		}
+	}
 	if runErr != nil {
 		notes = append(notes, fmt.Sprintf("The search for the limit ended early: %v.", runErr))
 	}

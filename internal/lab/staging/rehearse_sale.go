@@ -148,7 +148,9 @@ func (s *sale) run(ctx context.Context) (steps []rehearsal.Step, _ error) {
 // jobs returns the load of a step. Its arrivals are known in advance, so a run never exceeds what it has announced.
 func (s *sale) jobs(rate int) (jobs []people.Job, _ error) {
 	habits := people.Patient()
-	habits.Think, habits.OwnOnceIn = people.Think{}, true // with time to read, each step would take minutes to settle
+	habits.Browser = true
+	habits.WidePercent = s.options.WideScreens
+	habits.SkipsThinking = true // with time to read, each step would take minutes to settle
 	for way, percent := range s.mix {
 		if percent == 0 {
 			continue
