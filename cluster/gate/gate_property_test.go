@@ -43,7 +43,7 @@ type observer struct {
 	breaker bool
 	out     []Decision
 
-	// Debits that a class may still start before better work, beyond its whole seats. At most one can be saved up.
+	// Debits that a class may still start before better work, beyond its whole seats. It saves until it has one.
 	spare [Classes]float64
 	// For each tier: the turns that others have had in a row while it waited, and those until it may overtake again.
 	passed, rest [Classes][Tiers]int
@@ -273,7 +273,7 @@ func (o *observer) judgeTiers(w *watched, waits [Tiers]bool) {
 }
 
 // judgeInversion checks that work overtakes a better class only for its guaranteed share. The share counts as whole
-// seats, or as a part of all the work started over any period, plus one debit.
+// seats, or as a part of all the work started over any period, plus one debit and its part of one call.
 func (o *observer) judgeInversion(w *watched, inversion bool) {
 	share := o.shares[w.Class]
 	weight := min(max(w.Weight, WeightMin), WeightMax)
@@ -293,7 +293,7 @@ func (o *observer) judgeInversion(w *watched, inversion bool) {
 		}
 	}
 	for c, share := range o.shares {
-		o.spare[c] = min(o.spare[c]+share*weight, 1)
+		o.spare[c] = max(o.spare[c], min(o.spare[c], 1)+share*weight)
 	}
 }
 
@@ -485,4 +485,19 @@ func TestSeatsAreExact_RefusedMeansNotCharged_EverythingIsBounded(t *testing.T) 
 			}
 		}
 	})
+}
+
+// A class keeps its whole share of a heavy call, although that is more than one debit.
+func TestStrictPriority_AHeavyCallEarnsAWorseClassSeveralTurns(t *testing.T) {
+	o := observe(t, Config{Limit: 1, ServiceTime: time.Millisecond, Shares: [Classes]float64{Express: 0.3}})
+	o.offer(0, Offer{Ticket: 1, Class: Confirm, Weight: 16, Budget: time.Minute})
+	for i, class := range []Class{Express, Express, Express, Confirm} {
+		o.offer(0, Offer{Ticket: Ticket(2 + i), Class: class, Weight: 1, Budget: time.Minute})
+	}
+	for ticket := Ticket(1); ticket <= 3; ticket++ {
+		o.answer(0, ticket, time.Millisecond)
+	}
+	if o.known[4].fate != started {
+		t.Error("the third debit has not had its turn")
+	}
 }
