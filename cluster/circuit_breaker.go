@@ -17,6 +17,9 @@ const (
 	breakerPause = time.Second     // between two checks of a core that could not be reached
 	pingEvery    = 5 * time.Second // between two checks while nothing else shows that the core can be reached
 	pingTimeout  = time.Second     // time limit of a ping
+	// outageSkew is how far apart nodes may notice that the core has gone or is back. Pings and attempts to reconnect are up
+	// to five seconds apart.
+	outageSkew = 10 * time.Second
 )
 
 // circuitBreaker is the circuit breaker of a connection to the core: it tracks whether one node can reach the core at
@@ -158,6 +161,9 @@ func (l *leader) updateReachability() {
 	slices.Sort(cutOff)
 	l.n.cutOff.Store(&cutOff)
 	if shut != l.allCutOff {
+		if !shut {
+			l.coreBackAt = l.now
+		}
 		l.allCutOff = shut
 		l.n.allCutOff.Store(shut)
 		l.decide(l.gate.SetBreaker(l.now, shut, l.decisions[:0]))
@@ -167,6 +173,32 @@ func (l *leader) updateReachability() {
 
 // cutOff reports whether the process that made a call cannot reach the core.
 func (l *leader) cutOff(c *call) bool { return l.breakerOf(c).rejects() }
+
+// awaitsConnection reports whether a queued confirmation goes on waiting although other nodes reach the core and its own does
+// not. Every outage begins and ends like that. If it lasts, the fault is the node's, and the customer is better off at another.
+func (l *leader) awaitsConnection(c *call) bool {
+	if l.allCutOff || !l.cutOff(c) {
+		return false
+	}
+	queued := c.cmd.GetAuthorise().GetClickedMs() != 0 // unlike call.queued, also known of a follower's call
+	return queued && l.now-max(l.breakerOf(c).since, l.coreBackAt) < outageSkew
+}
+
+// offerDeferred returns the calls to the gate that await a connection no longer. Their deadlines give them their old places.
+func (l *leader) offerDeferred() {
+	tickets := l.deferred
+	l.deferred = nil
+	for _, t := range tickets {
+		switch c := l.calls[t]; {
+		case c == nil: // withdrawn, or of an earlier leadership
+		case l.awaitsConnection(c):
+			l.deferred = append(l.deferred, t)
+		default:
+			delete(l.calls, t)
+			l.offerToGate(c)
+		}
+	}
+}
 
 // breakerOf returns the breaker of the process that made a call.
 func (l *leader) breakerOf(c *call) *circuitBreaker {
@@ -187,8 +219,8 @@ func retryAfterFault(since, now gate.Time) time.Duration {
 	return gate.RetryAfterFault((now - since).Truncate(time.Second))
 }
 
-// refuseWaiting refuses the waiting calls of a node that cannot reach the core while others can. A nil follower means
-// this node.
+// refuseWaiting refuses the waiting calls of a node that cannot reach the core while others can, except those that
+// await its connection. A nil follower means this node.
 func (l *leader) refuseWaiting(fs *followerSession) {
 	if l.phase != ready || l.allCutOff {
 		return // if no node can reach the core, calls keep waiting and are refused when their time is over
@@ -200,7 +232,7 @@ func (l *leader) refuseWaiting(fs *followerSession) {
 		}
 	}
 	for _, c := range theirs {
-		if c.stage.Load() != waiting {
+		if c.stage.Load() != waiting || l.awaitsConnection(c) {
 			continue
 		}
 		delete(l.calls, c.ticket)

@@ -15,7 +15,7 @@ const queueAskEvery = 250 * time.Millisecond
 // QueuePlace is what the leader knows of a payment's confirmation.
 type QueuePlace struct {
 	Waits    bool          // the leader has one: in its queue, or just granted
-	Expected time.Duration // how much longer it waits for its seat; 0 if that is not known
+	Expected time.Duration // how much longer it waits for its seat; 0 while the core is silent or cannot be reached
 }
 
 // Queued reports whether the leader has a confirmation of the payment. It takes at most UnconfirmedWait. False proves
@@ -106,7 +106,7 @@ func (n *Node) changesBefore(p *journal.Payment, over <-chan time.Time) bool {
 	return false
 }
 
-// expectedWait returns how long a confirmation will wait for its seat, at least a millisecond, or 0 if the core is silent.
+// expectedWait returns how long a confirmation will wait for its seat, at least a millisecond, or 0 in an outage of the core.
 // Ahead of it are all that wait, less those that came later. That ignores tiers and partners, but needs no search.
 func (l *leader) expectedWait(c *call) time.Duration {
 	ahead := 0
@@ -114,7 +114,7 @@ func (l *leader) expectedWait(c *call) time.Duration {
 		ahead = l.gate.Snapshot().QueuedBy[gate.Confirm] - int(l.arrivals-c.arrival)
 	}
 	wait, known := l.gate.QueueWait(ahead)
-	if !known {
+	if !known || l.cutOff(c) {
 		return 0
 	}
 	return max(wait, time.Millisecond)

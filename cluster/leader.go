@@ -83,6 +83,8 @@ type leader struct {
 	manyCustomers   bool                      // there are nearly as many customers as versions before journal.VersionCustomers accept
 	breaker         circuitBreaker            // of this node's own connection
 	allCutOff       bool                      // no node can reach the core
+	coreBackAt      gate.Time                 // when allCutOff last ended
+	deferred        []gate.Ticket             // calls whose turn has come while their nodes could not reach the core
 	shedding        [gate.Classes]uint64      // the load shedding state, for nodes that can reach the core
 	balances        balanceBreaker
 	closing         bool
@@ -524,6 +526,7 @@ func (l *leader) tickCoarse() {
 		return
 	}
 	l.checkSessions()
+	l.offerDeferred()
 	l.negotiateVersion()
 	l.raiseReferenceRange()
 	l.startStatistics()

@@ -12,6 +12,8 @@ import (
 
 // Refused reports whether the gate would refuse a call of this class now, however long the call could wait, and why. It
 // costs one atomic read. Between two leaders nothing is refused: calls wait for the next one (LeaderlessMax).
+//
+// The exception is a confirmation with Confirmation.Wait: in spite of Stalled or Breaker, the leader may let it wait.
 func (n *Node) Refused(class gate.Class) (Refusal, bool) {
 	refusal, refused := unpackRefusal(n.shedding[min(class, gate.Classes-1)].Load())
 	if refused && refusal.Reason == gate.NoLeader && n.leaderless() > 0 {
@@ -30,7 +32,7 @@ func (n *Node) shedAll() {
 	}
 }
 
-// publishShedding publishes what the gate would refuse now, however long a caller could wait.
+// publishShedding publishes what Refused reports.
 func (l *leader) publishShedding() {
 	if l.phase != ready {
 		return
@@ -39,6 +41,9 @@ func (l *leader) publishShedding() {
 	stopped := l.n.clock.stopped.Load()
 	for class := range levels {
 		o := gate.Offer{Weight: weightDebit, Budget: BudgetMax, LetIn: l.letIn(gate.Class(class))}
+		if o.LetIn {
+			o.Budget = time.Second // too short to wait for the core, so that operators and partners learn of an outage
+		}
 		if gate.Class(class) == gate.Inquiry {
 			o.Weight, o.Budget = weightInquiry, BalanceBudget
 		}

@@ -33,7 +33,7 @@ func (l *leader) offer(c *call) {
 	case c.kind == kindSeat && !l.othersKnown && c.class != gate.Resolve:
 		l.refuse(c, gate.NoLeader, max(l.started+l.n.cfg.seatLifetime()-l.now, 0))
 		return
-	case !l.allCutOff && c.class != gate.Resolve && l.cutOff(c):
+	case !l.allCutOff && c.class != gate.Resolve && l.cutOff(c) && !l.awaitsConnection(c):
 		l.refuse(c, gate.Breaker, l.breakerOf(c).retryAfter(l.now))
 		return
 	case c.kind == kindAuthorise && c.remote == nil && l.n.executors.Load() >= ExecutorsMax:
@@ -44,9 +44,6 @@ func (l *leader) offer(c *call) {
 		l.refuse(c, gate.Quota, wait)
 		return
 	}
-	l.ticket++
-	c.ticket = l.ticket
-	l.calls[c.ticket] = c
 	if c.kind == kindAuthorise {
 		l.confirmations[c.payment.Request()] = c
 		if c.class == gate.Confirm {
@@ -56,6 +53,14 @@ func (l *leader) offer(c *call) {
 		}
 		l.noteConfirmation(c)
 	}
+	l.offerToGate(c)
+}
+
+// offerToGate offers a call under a new ticket.
+func (l *leader) offerToGate(c *call) {
+	l.ticket++
+	c.ticket = l.ticket
+	l.calls[c.ticket] = c
 	o := gate.Offer{Ticket: c.ticket, Class: c.class, Tier: c.tier, Partner: c.partner, Weight: c.weight, Budget: c.deadline - l.now}
 	if c.within > 0 {
 		o.Budget = min(o.Budget, c.within)
@@ -112,6 +117,11 @@ func (l *leader) decide(decisions []gate.Decision) {
 		if d.Action == gate.Refuse {
 			delete(l.calls, d.Ticket)
 			l.refuse(c, d.Reason, d.RetryAfter)
+			continue
+		}
+		if l.awaitsConnection(c) {
+			decisions = l.gate.Answer(l.now, d.Ticket, 0, false, decisions)
+			l.deferred = append(l.deferred, d.Ticket)
 			continue
 		}
 		if reason, retryAfter := l.seatUnusable(c); reason != gate.Admitted {

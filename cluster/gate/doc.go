@@ -39,8 +39,8 @@
 // offer only if it is feasible: its expected wait is at most about a third of its budget, and the wait plus a slow
 // call at most seven tenths. A waiting call is refused as soon as even a typical call would end after its deadline.
 //
-// A customer whom the Room has let in is not refused by an expected wait, unless the core is down. Such a call waits for
-// as long as its budget allows, which may be a minute.
+// A customer whom the Room has let in is not refused by an expected wait, nor by an outage that has so far been shorter
+// than the call's budget. Such a call waits for as long as its budget allows, which may be a minute.
 //
 // The tests depend on how long calls take. The gate estimates that from the answers, with a moving average of the time
 // per unit of weight and running quantiles around it, and from the ages of the calls inside, which grow before any

@@ -34,6 +34,7 @@ type Level struct {
 	Wait       time.Duration // the shortest wait of an offer made now, counting better classes only
 	CallTime   time.Duration // time of a slow call of weight 1: the 85th percentile
 	Later      time.Duration // the shortest RetryAfter for a refusal caused by overload or, if Stalled, by the stall
+	Outage     time.Duration // how long the circuit breaker has been open, or else how long a stalled core has been silent
 }
 
 // Refuses reports whether the gate would now refuse an offer of this Level's class. It returns the reason and when
@@ -46,13 +47,27 @@ type Level struct {
 // half of the seats are taken there is no test, so that a gate with wrong estimates can still learn better ones.
 // Nor is there one while a seat is free and the core is as fast as ExpectLimit was told.
 //
-// A customer who was let in is not tested, and is refused only if the core is down. The room bounds how many such
-// customers wait, since it calls fewer while they do.
+// A customer who was let in is not tested, and also waits for a core that is down or cannot be reached, unless that has
+// already lasted for longer than the budget. The room bounds how many such customers wait, since it calls fewer while they do.
 func (l *Level) Refuses(o Offer) (Reason, time.Duration) {
-	if l.shuts(min(o.Tier, Tiers-1)) {
+	level := *l
+	level.ignoreShortOutage(&o)
+	if level.shuts(min(o.Tier, Tiers-1)) {
 		return l.Shut, l.RetryAfter
 	}
-	return l.infeasible(workOf(o.Weight), min(o.Budget, BudgetMax), o.LetIn)
+	return level.infeasible(workOf(o.Weight), min(o.Budget, BudgetMax), o.LetIn)
+}
+
+// ignoreShortOutage takes the outage out of l if the offer will probably outlast it: half of all faults last less than as
+// long again (see RetryAfterFault).
+func (l *Level) ignoreShortOutage(o *Offer) {
+	if !o.LetIn || o.Budget <= max(l.Outage, letInCallBudget) {
+		return
+	}
+	l.Down = false
+	if l.Shut == Breaker {
+		l.Shut = Admitted
+	}
 }
 
 func (l *Level) shuts(tier uint8) bool { return l.Shut != Admitted && l.Spared&(1<<tier) == 0 }
@@ -99,13 +114,16 @@ func (g *Gate) fillLevel(l *Level, class Class, own work) {
 	l.Tested = g.crowded(class) && !g.hasOwnSeat(class) && !g.hasRoom()
 	l.CallTime = time.Duration(g.estimate.tail*(seatTime-g.estimate.transit) + g.estimate.transit)
 	if l.Later = g.overloads[class].later(g.now); g.stalled {
-		l.Later, l.Down = g.again(g.quietSince), g.now-g.quietSince > g.coreLimit
+		l.Later = g.again(g.quietSince)
+		l.Outage = g.now - g.quietSince
+		l.Down = l.Outage > g.coreLimit
 	}
 	switch {
+	case g.closed[class]: // before the breaker, which lets some offers wait
+		l.Shut, l.RetryAfter = Plan, retryPlan
 	case g.breaker:
 		l.Shut, l.RetryAfter = Breaker, g.again(g.breakerSince)
-	case g.closed[class]:
-		l.Shut, l.RetryAfter = Plan, retryPlan
+		l.Outage = g.now - g.breakerSince
 	case g.queue.length >= g.queueMax && !g.seatFor(class):
 		// Nodes shed a class as a whole. So it stays open while one of its waiting tiers is short of places.
 		short := g.queue.shortTiers(class)
@@ -116,9 +134,12 @@ func (g *Gate) fillLevel(l *Level, class Class, own work) {
 	}
 }
 
-// fullFor returns the refusal for a full queue. If the core is silent, the reason is the stall, since that is why the
-// queue is full.
+// fullFor returns the refusal for a full queue. In an outage the reason is the outage, since that is why the queue is
+// full.
 func (g *Gate) fullFor(class Class, wait time.Duration) (Reason, time.Duration) {
+	if g.breaker {
+		return Breaker, g.again(g.breakerSince)
+	}
 	if g.stalled {
 		return Stalled, g.again(g.quietSince)
 	}

@@ -61,8 +61,9 @@ type Offer struct {
 	Partner uint32        // 0 means none
 	Weight  float64       // relative cost of the operation; 1 is a debit
 	Budget  time.Duration // how long from now the caller waits for the core's answer
-	// LetIn says that a Room has let the customer in, and so has promised that the flow can finish. Unless the core is
-	// down, no expected wait refuses such an offer: it waits for as long as its budget allows.
+	// LetIn says that a Room has let the customer in, and so has promised that the flow can finish. No expected wait
+	// refuses such an offer: it waits for as long as its budget allows. With a budget above 2.5 s, it is also accepted in an
+	// outage of the core that has so far been shorter than the budget.
 	LetIn bool
 	// Earlier is how long ago the caller first asked for this work and was refused, up to BudgetMax; 0 for a first try.
 	// The offer takes the place in the queue that it would have had then.

@@ -79,7 +79,7 @@ var catalogue = map[Cause]entry{
 	},
 	CoreUnreachable: {
 		translated{"the core cannot be reached", "无法连接核心系统"},
-		translated{"No node can send payments to the core, so they are refused and nobody is charged.", "所有节点都无法向核心系统发送付款，付款被拒绝，不会扣款。"},
+		translated{"No node can send payments to the core, so they wait in the queue or are refused.", "所有节点都无法向核心系统发送付款，付款排队等待或被拒绝。"},
 		translated{"Ask the core's operators, and check the network. netbank keeps trying.", "请联系核心系统运维人员并检查网络。netbank 会持续重试。"},
 		notMoreNodes,
 	},

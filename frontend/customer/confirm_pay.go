@@ -68,7 +68,7 @@ func (c *Pages) pay(q *request) {
 	}
 	// If the gate refuses confirmations anyway, refuse before counting an attempt, unless an earlier click is still
 	// under way.
-	if refusal, refused := c.Bank.Refused(gate.Confirm); refused && !c.Bank.Confirming(q.payment.ID) {
+	if refusal, refused := c.refusedOnceIn(gate.Confirm); refused && !c.Bank.Confirming(q.payment.ID) {
 		c.refuse(q, refusal, a.token)
 		return
 	}

@@ -135,7 +135,7 @@ func (c *Pages) signIn(q *request) {
 
 // checkIfOpen is check, unless the gate refuses sign-ins.
 func (c *Pages) checkIfOpen(q *request, next string) {
-	if refusal, refused := c.Bank.Refused(gate.SignIn); refused {
+	if refusal, refused := c.refusedOnceIn(gate.SignIn); refused {
 		c.refuse(q, refusal, "")
 		return
 	}

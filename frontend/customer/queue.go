@@ -6,6 +6,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"netbank/cluster"
+	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/frontend/edge"
 	"netbank/frontend/internal/refusals"
@@ -32,6 +33,17 @@ const (
 
 // Queued returns the number of confirmations that wait at this node for a seat or an outcome. They are lost if it stops.
 func (c *Pages) Queued() int64 { return c.queued.Load() }
+
+// refusedOnceIn is Bank.Refused for a customer who was let in and has filled in a form. With a queue, an outage of the core
+// is no reason: a sign-in does not need the core, and the leader decides whether a confirmation waits for it.
+func (c *Pages) refusedOnceIn(class gate.Class) (cluster.Refusal, bool) {
+	refusal, refused := c.Bank.Refused(class)
+	outage := refusal.Reason == gate.Stalled || refusal.Reason == gate.Breaker
+	if outage && c.queue != nil {
+		return cluster.Refusal{}, false
+	}
+	return refusal, refused
+}
 
 // confirmOrQueue runs a confirmation whose factor was given at about the time started. ended is false if the confirmation
 // goes on without the request.
@@ -153,7 +165,7 @@ func (c *Pages) followQueue(q *request, sent journal.Millis) bool {
 		if !c.queue.Queued(id) {
 			c.await(q, "doubt", queuePollSeconds)
 		} else {
-			c.showQueued(q, sent, 0, false)
+			c.showQueued(q, sent, cluster.QueuePlace{}, false)
 		}
 		return true
 	}
@@ -175,16 +187,17 @@ func (c *Pages) followQueue(q *request, sent journal.Millis) bool {
 	case q.payment.State != journal.StateReceived || err != nil:
 		return false
 	case place.Waits:
-		c.showQueued(q, sent, place.Expected, place.Expected <= holdWithin && !unheld)
+		c.showQueued(q, sent, place, place.Expected <= holdWithin && !unheld)
 	default:
 		c.askAgain(q)
 	}
 	return true
 }
 
-// showQueued shows the queue page. expected is 0 if the wait is unknown. With hold, the page asks for an answer that comes
+// showQueued shows the queue page. queued is zero if the place was not asked for. With hold, the page asks for an answer that comes
 // with the outcome: at once if that is near, and otherwise after a second.
-func (c *Pages) showQueued(q *request, sent journal.Millis, expected time.Duration, hold bool) {
+func (c *Pages) showQueued(q *request, sent journal.Millis, queued cluster.QueuePlace, hold bool) {
+	expected := queued.Expected
 	q.unsure = true
 	place := web.Line{Wait: c.text(q, "line-unknown"), At: c.at(q, c.Bank.Now(), "15:04:05 MST")}
 	if expected > 0 {
@@ -194,8 +207,11 @@ func (c *Pages) showQueued(q *request, sent journal.Millis, expected time.Durati
 	if q.paused() {
 		t.text = "queued-paused"
 	}
+	if queued.Waits && expected == 0 {
+		t.more = []string{"queued-outage"}
+	}
 	if q.cancelUnknown() {
-		t.more = []string{"alert-cancel-unknown"}
+		t.more = append(t.more, "alert-cancel-unknown")
 	}
 	t.pollAfter(queuePollSeconds, q.queuePage(sent))
 	if hold {

@@ -43,6 +43,7 @@ func TestQueue_PageFollowsThePaymentAndCancelsWithoutJavaScript(t *testing.T) {
 		i.keepUpdating()
 	}
 	served.reads(inTheQueue["en"])
+	served.reads("Our account system is not answering")
 
 	lab.faults(t, `{"capacity": 1}`)
 	served.sees(".state.good")

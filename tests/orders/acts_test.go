@@ -63,6 +63,10 @@ var acts = []act{
 	{"debit", "new new again", anyTopic, 3, (*sequence).debit},
 	{"try-forbidden", "", anyTopic, 2, (*sequence).tryForbidden},
 	{"end-protections", "", protections, 1, (*sequence).endProtections},
+
+	// Only drawOutage draws these.
+	{"cancel", "customer partner", 0, 0, (*sequence).cancel},
+	{"come-back", "look confirm", 0, 0, (*sequence).comeBack},
 }
 
 // sequels are acts that have little effect unless another came before. Half of the time, one of them follows it at once.
@@ -106,7 +110,7 @@ var clockActs = map[string]func(*bank){
 	"cold-start:corrected": (*bank).startWithClockCorrected,
 }
 
-// wrongClock follows the ending in every other bank.
+// wrongClock follows the ending in every other bank. The rest have an outage of the core.
 const wrongClock = "debit:new pay:phone cold-start:ahead debit:again cold-start:corrected debit:again order:again pay:phone"
 
 // withDisaster adds a restore and its reconciliation to the steps of three banks in five, and the other disasterActs anywhere.
@@ -174,6 +178,8 @@ func draw(seed int) []string {
 	steps = slices.Concat([]string{"link"}, withDisaster(steps, number), strings.Fields(ending))
 	if number%2 == 1 {
 		steps = append(steps, strings.Fields(wrongClock)...)
+	} else {
+		steps = append(steps, drawOutage(random, number/2)...)
 	}
 	return steps
 }

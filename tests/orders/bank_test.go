@@ -115,7 +115,7 @@ func (b *bank) play(round int) {
 			return
 		}
 	}
-	for _, table := range []map[string]func(*bank){disasterActs, clockActs} {
+	for _, table := range []map[string]func(*bank){disasterActs, clockActs, outageActs} {
 		if do := table[playing[0].step]; do != nil {
 			do(b)
 			return

@@ -98,6 +98,8 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 	f("link drill old-disk restore:backup old-disk reconcile:whole", "debit:again", "try-forbidden pay:phone")
 	f("link restore:backup reconcile:whole reconcile:truncated reconcile:whole", "debit:again")
 	f("link debit:new pay:phone cold-start:ahead debit:again cold-start:corrected", "debit:again", "order:again pay:phone pay:phone")
+	f("link outage:begin", "debit:new outage:end come-back:look", "cancel:customer", "cancel:partner outage:end come-back:confirm pay:phone")
+	f("outage:begin outage:new-leader outage:end", "come-back:confirm")
 	f("link approvals-on",
 		"file:phone file:reset-password try-forbidden approve:newest pay:phone",
 		"file:tier file:account approve-alone:own-token try-forbidden approve:newest",

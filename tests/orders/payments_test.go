@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"netbank/bench/flow"
 	"netbank/internal/banktest"
@@ -24,7 +25,8 @@ type order struct {
 	key     key
 	account right
 	id      string
-	link    string // empty once the customer has followed it
+	expires time.Time // zero: the bank's default
+	link    string    // empty once the customer has followed it
 }
 
 // client returns the partner's client with a certificate and a redirect URI.
@@ -103,6 +105,7 @@ func (s *sequence) order(way string) bool {
 func (s *sequence) create(o *order, cert, uri right) bool {
 	body := banktest.Order(o.key.String())
 	body.Amount, body.DebtorAccount = o.key.amount(), s.values[o.account]
+	body.ExpiresAt = o.expires
 	created, err := s.client(cert, uri).Create(body, o.key.String())
 	s.note(fmt.Sprintf("order of %s from %v with %v and %v: %v %v", body.Amount, o.account, cert, uri, created.Status, err))
 	if err == nil && !created.Replayed {

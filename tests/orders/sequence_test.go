@@ -26,6 +26,7 @@ const (
 	resetCode     kind = "reset code"
 	supportCode   kind = "support's reset code"
 	mandate       kind = "mandate"
+	openPayment   kind = "open payment"
 	account       kind = "account"
 	certificate   kind = "certificate"
 	redirectURI   kind = "redirect URI"
@@ -68,6 +69,7 @@ type sequence struct {
 	lastCode      time.Time       // of the authenticator
 	lastDebit     debit
 	lastOrder     order
+	queued        queuedOrder
 	lost          lost
 }
 

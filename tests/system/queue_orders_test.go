@@ -34,7 +34,7 @@ func withSlowCore(t *testing.T, test func(b *banktest.Bank, crowd func())) {
 			}
 			var clicks sync.WaitGroup
 			for _, q := range ahead {
-				clicks.Go(func() { q.submit("/code?", map[string]string{"code": q.code}) })
+				clicks.Go(func() { q.sendsCode() })
 			}
 			clicks.Wait()
 		})
@@ -45,8 +45,11 @@ func withSlowCore(t *testing.T, test func(b *banktest.Bank, crowd func())) {
 func queueByCode(b *banktest.Bank, crowd func()) *queuer {
 	q := reachCode(b, 0, b.Site)
 	crowd()
-	q.submit("/code?", map[string]string{"code": q.code})
+	q.sendsCode()
 	q.reads(inTheQueue)
+	if q.says(notAnswering) {
+		b.T.Error("the page takes a slow core for an outage")
+	}
 	return q
 }
 

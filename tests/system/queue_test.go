@@ -39,7 +39,7 @@ func TestQueue_SurvivesItsNodesAndChargesOnlyWhoStays(t *testing.T) {
 			<-answered // the first has had its turn, so the others wait
 		}
 		clicks.Go(func() {
-			q.submit("/code?", map[string]string{"code": q.code})
+			q.sendsCode()
 			answered <- struct{}{}
 		})
 	}
