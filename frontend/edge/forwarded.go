@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strings"
 
+	proxyproto "github.com/pires/go-proxyproto"
 	"github.com/valyala/fasthttp"
 )
 
@@ -30,9 +31,11 @@ func (c *conn) identify(ctx *fasthttp.RequestCtx) bool {
 	case !l.proxies.contains(peer):
 		l.observePeer(peer, len(chain) > 0 || len(h.Peek(fasthttp.HeaderForwarded)) > 0 || len(h.Peek("X-Real-IP")) > 0)
 	case len(chain) > 0:
-		l.untrusted.reset()
+		if !c.shared() { // its requests come like this even if the proxy before the balancer is not trusted
+			l.untrusted.reset()
+		}
 		ctx.SetRemoteAddr(&net.TCPAddr{IP: l.proxies.client(peer, chain).AsSlice()})
-	case !c.announced():
+	case c.proxyHeader() == nil:
 		l.mismatch(peer, false)
 		l.refuse(ctx.RemoteAddr(), errUnannounced)
 		return false
@@ -40,10 +43,18 @@ func (c *conn) identify(ctx *fasthttp.RequestCtx) bool {
 	return true
 }
 
-// announced reports whether the connection began with a PROXY protocol header.
-func (c *conn) announced() bool {
-	proxied, ok := c.Conn.(*proxiedConn)
-	return ok && proxied.ProxyHeader() != nil
+// proxyHeader returns the PROXY protocol header with which the connection began, or nil.
+func (c *conn) proxyHeader() *proxyproto.Header {
+	if proxied, ok := c.Conn.(*proxiedConn); ok {
+		return proxied.ProxyHeader()
+	}
+	return nil
+}
+
+// shared reports whether the connection's PROXY protocol header names no client, as on those that HAProxy shares among polls.
+func (c *conn) shared() bool {
+	header := c.proxyHeader()
+	return header != nil && header.Command.IsLocal()
 }
 
 // client follows the X-Forwarded-For headers of a trusted peer from the right, to the first address that is not trusted.

@@ -19,8 +19,8 @@ const (
 	// haproxyNotice is how long HAProxy has to notice that a node leaves: the default of --drain-notice, for which the
 	// configuration is made.
 	haproxyNotice = time.Second
-	// socketPathMax is the longest path of HAProxy's socket. The kernel allows 107 bytes, and HAProxy first creates the
-	// socket under a longer name.
+	// socketPathMax is the longest path of HAProxy's socket. The kernel allows 107 bytes, and HAProxy first creates it,
+	// and the one for polls, under longer names.
 	socketPathMax = 88
 )
 

@@ -257,7 +257,7 @@ func TestDeployedHAProxy_OneAddressCannotHoldAllConnections(t *testing.T) {
 	defer node.Close()
 	fronts, dir := ports.ForTest(t, 2).Addrs, t.TempDir()
 	const limit = "sc0_conn_cur gt "
-	text := read(t, deployed(t, "haproxy", "haproxy.cfg"))
+	text := deployedHAProxy(t)
 	if strings.Count(text, limit+"10000") != len(fronts) {
 		t.Fatal("haproxy.cfg does not limit the connections of an address at each port")
 	}

@@ -114,12 +114,8 @@ func TestDeployedHAProxy_EndsRequestsAtASilentNodeButNotAtASlowOne(t *testing.T)
 			await("coordinator1")
 			if server != "coordinator1" {
 				for _, backend := range []string{"customers", "partners"} {
-					c, err := net.Dial("unix", admin)
-					must(t, err)
 					slot := backend + "/" + server
-					fmt.Fprintf(c, "set server %s addr 127.0.0.1 port %d; enable server %s; disable server %s/coordinator1\n", slot, port, slot, backend)
-					_, _ = io.Copy(io.Discard, c)
-					c.Close()
+					askHAProxy(admin, fmt.Sprintf("set server %s addr 127.0.0.1 port %d; enable server %s; disable server %s/coordinator1", slot, port, slot, backend))
 				}
 				await(server)
 			}

@@ -86,13 +86,16 @@ func socketDir(t *testing.T) string {
 func (p *proxied) seen(line *regexp.Regexp) int { return len(line.FindAll(statistics(p.socket), -1)) }
 
 // statistics gives HAProxy's statistics as CSV, or nothing if it does not answer.
-func statistics(socket string) []byte {
+func statistics(socket string) []byte { return askHAProxy(socket, "show stat") }
+
+// askHAProxy gives the answer of the runtime API to a command, or nothing.
+func askHAProxy(socket, command string) []byte {
 	c, err := net.Dial("unix", socket)
 	if err != nil {
 		return nil
 	}
 	defer c.Close()
-	if _, err := io.WriteString(c, "show stat\n"); err != nil {
+	if _, err := io.WriteString(c, command+"\n"); err != nil {
 		return nil
 	}
 	text, _ := io.ReadAll(c)

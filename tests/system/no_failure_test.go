@@ -3,18 +3,51 @@
 package system
 
 import (
+	"context"
+	"io"
 	"net"
 	"net/http"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"netbank/bench/ports"
 	"netbank/cluster/scaling"
 	"netbank/frontend/ops"
 	"netbank/internal/agent/config"
 )
+
+// keepPolling polls the waiting room, each time on a new connection, until stop is called. No poll may fail.
+func keepPolling(t *testing.T, front string) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	poll, err := http.NewRequest(http.MethodGet, "http://"+front+"/wait", nil)
+	must(t, err)
+	browsers := &http.Transport{DisableKeepAlives: true}
+	var polling sync.WaitGroup
+	polling.Go(func() {
+		for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+			resp, err := browsers.RoundTrip(poll)
+			if err != nil {
+				t.Errorf("a poll has failed: %v", err)
+				return
+			}
+			_, err = io.Copy(io.Discard, resp.Body)
+			resp.Body.Close()
+			if err != nil || resp.StatusCode >= http.StatusBadRequest {
+				t.Errorf("a poll has failed: status %d, %v", resp.StatusCode, err)
+			}
+		}
+	})
+	stop = func() {
+		cancel()
+		polling.Wait()
+	}
+	t.Cleanup(stop)
+	return stop
+}
 
 // Behind a real HAProxy, with partners' certificates through it: workers come and go, the leader is drained and comes
 // back, a coordinator is stopped and started again; set NETBANK_RESTARTS=3 for all of them. Nobody has to try anything
@@ -23,6 +56,7 @@ func TestNoRequestFails_NodesComeAndGoBehindHAProxy(t *testing.T) {
 	p := newProxied(t, 3000)
 	defer p.explainFailure()
 	l := p.startLoad(shoppers)
+	stopPolls := keepPolling(t, p.Dev.CustomerAddr)
 	p.progress(l, 10)
 	first := p.worker("worker1")
 	second := p.worker("worker2")
@@ -60,6 +94,7 @@ func TestNoRequestFails_NodesComeAndGoBehindHAProxy(t *testing.T) {
 		p.awaitServing(n, nil)
 	}
 	p.progress(l, 10)
+	stopPolls()
 	l.finish()
 	if l.failed.Load() > 0 || l.repeated.Load() > 0 || l.turned.Load() > 0 {
 		t.Errorf("%d customers have had no answer, %d calls were repeated, %d pages said \"not now\"", l.failed.Load(), l.repeated.Load(), l.turned.Load())
