@@ -37,7 +37,7 @@ RACE = -race -tags pebblegozstd,external
 # fewer garbage collections. With -trimpath, a copy of this tree is not compiled again.
 GCFLAGS = '-gcflags=all=-dwarf=false -c=1'
 TESTING = test test-all test-extra unit unit-build smoke race race-build programs system system-1 system-2 browser strict compat
-TESTING += benchmarks installation simulator generated check format lint chaos chaos-sick orders-bugs quick plain long pure histories
+TESTING += purego benchmarks installation simulator generated check format lint chaos chaos-sick orders-bugs quick plain long pure histories
 $(TESTING): export GOFLAGS := $(filter-out -trimpath $(GCFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath $(GCFLAGS)
 build programs unit unit-build race-build simulator generated format lint: export GOGC ?= 400
 # $(call stage,TARGETS) makes targets at the same time, and prints how long they took.
@@ -96,7 +96,7 @@ test-all: test ## also the race detector, processes, browsers, old releases, lin
 test-extra: go-version
 	$(call stage,needs build format)
 	$(call stage,benchmarks lint simulator)
-	$(call stage,generated)
+	$(call stage,generated purego)
 	$(call stage,installation)
 
 test-long: ## test-all with upgrades from all releases, every seed and scenario of the simulator, four times as many random histories, and a new seed
@@ -118,6 +118,10 @@ lint: go-version
 
 generated:
 	$(call tier,generated)
+
+# The password hash as it is built for all other machines than linux/amd64.
+purego:
+	$(GOTEST) -tags purego -run 'Argon2id|TestKey' ./session/derive
 
 unit-build:
 	$(call compile,./...)

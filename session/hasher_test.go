@@ -84,8 +84,8 @@ func TestPoolRefusesWhatWouldBeTooLate(t *testing.T) {
 		f(meanAtFirst, ErrBusy)
 		f(2*meanAtFirst, nil)
 		f(-time.Second, ErrBusy)
-		if h.rate() != 50 {
-			t.Fatalf("rate %v, want 50 a second", h.rate())
+		if h.rate() != 100 {
+			t.Fatalf("rate %v, want 100 a second", h.rate())
 		}
 	})
 }
@@ -264,7 +264,7 @@ func TestPoolsRateIsSteady(t *testing.T) {
 			t.Errorf("after %d hashes of %v: %.0f a second, want %.0f to %.0f", hashes, each, r, least, most)
 		}
 	}
-	f(0, 0, 100, 100)
+	f(0, 0, 200, 200)
 	f(2000, 200*time.Microsecond, 8000, 10_500)
 	f(1, time.Second, 7500, 10_500)
 	f(200, 200*time.Microsecond, 7500, 10_500)

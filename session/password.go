@@ -44,7 +44,7 @@ type Params struct {
 }
 
 // Standard has the least cost that OWASP's Password Storage Cheat Sheet recommends: 19 MiB, two passes, one lane. A
-// hash takes about 20 ms.
+// hash takes 10 to 40 ms.
 var Standard = Params{MemoryKiB: 19456, Passes: 2, Lanes: 1}
 
 // Cheap is for netbank-lab only. With it 200,000 customers can be imported in seconds, but it protects nothing.

@@ -56,7 +56,7 @@ func (b *bench) peersSignIn(ctx context.Context) error {
 		Name: "sign-ins: netbank", Value: own, Unit: "sign-ins/s", Against: "bare argon2id on the same processors", Baseline: bare,
 		Text: fmt.Sprintf("netbank reaches %.0f %% of the rate of the hash alone.", 100*own/bare),
 	})
-	b.note("A password hash is argon2id with %d MiB, %d passes and %d lane. The bare rate is that of golang.org/x/crypto on all processors, just before and after each product.", argonKiB>>10, argonPasses, argonLanes)
+	b.note("A password hash is argon2id with %d MiB, %d passes and %d lane. The bare rate is that of netbank's own code on all processors, just before and after each product.", argonKiB>>10, argonPasses, argonLanes)
 	b.leftOutPeers(Keycloak)
 	if err := b.audit(ctx, ""); err != nil || !slices.Contains(b.Peers, Keycloak) {
 		return err

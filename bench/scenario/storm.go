@@ -8,11 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/crypto/argon2"
-
 	"netbank/bench/load"
 	"netbank/bench/people"
 	"netbank/bench/report"
+	"netbank/session/derive"
 )
 
 // Rates of the scenario sign-in-storm.
@@ -134,9 +133,9 @@ func hashRate(ctx context.Context) (float64, error) {
 	start := time.Now()
 	for range runtime.GOMAXPROCS(0) {
 		group.Go(func() {
-			salt := make([]byte, 16)
+			r := derive.Request{Password: []byte("lotus-river-42"), Salt: make([]byte, 16), MemoryKiB: argonKiB, Passes: argonPasses, Lanes: argonLanes, KeySize: argonKey}
 			for time.Since(start) < hashing && ctx.Err() == nil {
-				argon2.IDKey([]byte("lotus-river-42"), salt, argonPasses, argonKiB, argonLanes, argonKey)
+				r.Key()
 				done.Add(1)
 			}
 		})

@@ -27,9 +27,10 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	}
 	var deriver session.Deriver
 	if c.Deriving != nil {
-		a.hashing = derive.NewPair(c.Deriving, a.logger)
+		a.startHashing()
 		deriver = a.hashing
 	}
+	hashes := derive.AtOnce(host.Processors(), params.MemoryKiB)
 	var members ops.Cluster
 	var peers ops.Peers
 	if a.member != nil {
@@ -50,7 +51,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Node: a.node, Cluster: members, Peers: peers, JoinByKey: c.JoinByKey, Levers: scaleSettings, Monitor: a.monitor, Reports: a.reports(), Webhooks: &a.hookHistory,
 		ArchiveKeep: archiveKeep, EventsKeep: eventsKeep, ArchiveStatus: a.archive.Status, Events: a.eventPages(), OutboxLag: a.outboxLag,
 		Expiring: a.expiries.Listed, FullDisks: a.fullDisks, HoldNeedsCount: c.HoldPayments,
-		Credentials: keys.NewCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, host.Processors(), a.signingIn), Gatherer: a.registry, Registerer: a.registry,
+		Credentials: keys.NewCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, hashes, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
 		Tokens: a.files.Tokens, ClientCertificates: c.OperatorCert != "", Why: a.why, Waits: a.waits,
 		Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Location: time.Local, Logger: a.logger, Drill: c.Drill,
 		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.messages.NotifyOfCredentials(a.feedNotifies),

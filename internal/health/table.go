@@ -46,6 +46,7 @@ var table = []Row{
 	row("inodes-low", Warning, Node, "advice.inodes"),
 	row("load-shedding", Warning, Node, "node.shedding"),
 	row("processors-contended", Warning, Node, "node.contention"),
+	row("hash-self-test-failed", Warning, Node, "node.hash-self-test"),
 	row("log-lines-dropped", Warning, Node, "node.log-dropped"),
 	row("name-server-slow", Warning, Node, "node.name-server"),
 

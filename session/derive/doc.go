@@ -9,6 +9,9 @@
 // collector run, which slows confirmations down. Between processes, the kernel takes care of both
 // (docs/internals/decisions.md#0009-a-separate-process-hashes-passwords-at-the-lowest-priority).
 //
+// On linux/amd64 with AVX2, the package computes argon2id of one lane itself, unless Settings or the build tag purego
+// turn that off. The same decision says why, and what guards it.
+//
 // The hashing process holds a password only while it hashes it. It knows no customers and no stored hashes: it returns
 // the derived key, and the bank compares. It opens no file and no socket. It ends when its standard input does, and so
 // with the bank, however that ends.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -19,6 +20,12 @@ func TestMain(m *testing.M) {
 	case "":
 		goleak.VerifyTestMain(m)
 	case "serve": // at the lowest priority, other tests could starve it for longer than a Process waits
+		exitOnError(ServeAtSamePriority(os.Stdin, os.Stdout))
+	case "settings": // serves, and then tells how
+		exitOnError(ServeAtSamePriority(os.Stdin, os.Stdout))
+		fmt.Fprint(os.Stderr, len(idleLanes.stack) > 0, debug.SetMemoryLimit(-1))
+	case "failed self-test":
+		selfTestPassed = func() bool { return false }
 		exitOnError(ServeAtSamePriority(os.Stdin, os.Stdout))
 	case "lowered":
 		exitOnError(Serve(os.Stdin, os.Stdout))

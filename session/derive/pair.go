@@ -52,8 +52,9 @@ func NewPair(command func() *exec.Cmd, logger *slog.Logger) *Pair {
 	}}
 }
 
-// Key is like Process.Key.
+// Key is like Process.Key, but first waits for memory. That wait does not make a process count as starved or hung.
 func (p *Pair) Key(r *Request) ([]byte, error) {
+	defer r.reserveMemory()()
 	p.pending.Add(1)
 	defer p.pending.Add(-1)
 	type answer struct {

@@ -142,6 +142,7 @@ type child struct {
 }
 
 func startChild(cmd *exec.Cmd) (*child, error) {
+	configured().passTo(cmd)
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err

@@ -122,9 +122,10 @@ func (r *Request) CheckCost() error {
 // Key computes the requested key in this process. The request must be within bounds. The key is nil if the function is
 // not permitted, as PBKDF2 with SHA-1 is in Go's FIPS mode.
 func (r *Request) Key() (key []byte) {
+	defer r.reserveMemory()()
 	switch r.Function {
 	case Argon2id:
-		key = argon2.IDKey(r.Password, r.Salt, r.Passes, r.MemoryKiB, r.Lanes, uint32(r.KeySize))
+		key = argon2idKey(r)
 	case Argon2i:
 		key = argon2.Key(r.Password, r.Salt, r.Passes, r.MemoryKiB, r.Lanes, uint32(r.KeySize))
 	case Bcrypt:

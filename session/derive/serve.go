@@ -7,9 +7,14 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"sync"
 	"syscall"
+	"time"
 )
+
+// releaseAfter is how long after its last key a hashing process gives its memory back to the operating system.
+const releaseAfter = 10 * time.Second
 
 // Serve is the hashing process. It lowers its own priority, and answers the requests from in on out until in ends. It
 // ignores the signals with which a terminal or a supervisor ends a whole group of processes. The bank still has
@@ -33,6 +38,10 @@ func ignoreSignals() { signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGH
 
 func serve(in io.Reader, out io.Writer) error {
 	useHugePages()
+	Configure(Settings{NoAssembly: os.Getenv(noAssemblyVariable) == "true"}) // the bank bounds the memory
+	if SelfTestFailed() {
+		fmt.Fprintln(os.Stderr, "derive: the assembly of argon2id has failed its self-test; the hashing process uses x/crypto")
+	}
 	return answer(polled(in), out)
 }
 
@@ -40,9 +49,11 @@ func serve(in io.Reader, out io.Writer) error {
 func answer(in io.Reader, out io.Writer) error {
 	var (
 		all    sync.WaitGroup
-		mu     sync.Mutex // guards out and failed
+		mu     sync.Mutex // guards out, failed and idle
 		failed error
 	)
+	idle := time.AfterFunc(releaseAfter, debug.FreeOSMemory)
+	defer idle.Stop()
 	from := bufio.NewReader(in)
 	places := make(chan struct{}, PendingMax)
 	for {
@@ -59,6 +70,7 @@ func answer(in io.Reader, out io.Writer) error {
 			key := r.Key()
 			clear(r.Password)
 			mu.Lock()
+			idle.Reset(releaseAfter)
 			if failed == nil {
 				_, failed = out.Write(appendAnswer(nil, number, key))
 			}

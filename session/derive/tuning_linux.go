@@ -34,6 +34,8 @@ func polled(in io.Reader) io.Reader {
 // useHugePages asks for huge pages for the start of the heap, since argon2 reads its memory at random. The block is never
 // touched, and its addresses are the first that Go uses again.
 func useHugePages() {
-	_ = unix.Madvise(make([]byte, min(runtime.GOMAXPROCS(0), hugeMax/hugeForEach)*hugeForEach), unix.MADV_HUGEPAGE) // the kernel may have none
+	adviseHugePages(make([]byte, min(runtime.GOMAXPROCS(0), hugeMax/hugeForEach)*hugeForEach))
 	runtime.GC()
 }
+
+func adviseHugePages(memory []byte) { _ = unix.Madvise(memory, unix.MADV_HUGEPAGE) } // the kernel may have none

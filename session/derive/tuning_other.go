@@ -7,3 +7,5 @@ import "io"
 func polled(in io.Reader) io.Reader { return in }
 
 func useHugePages() {}
+
+func adviseHugePages([]byte) {}

@@ -73,10 +73,13 @@ const dialer = "internal/dialer"
 // authenticator simulates a customer's device, and knows nothing of the bank.
 const authenticator = "session/passkeytest"
 
+// passwordHash is a layer of its own, because benchmarks size their load by its speed.
+const passwordHash = "session/derive"
+
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, conditions, timeText, dialer, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, conditions, timeText, dialer, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -90,7 +93,8 @@ func TestImportsRunOneWay(t *testing.T) {
 		"cluster/journal": {},
 		"cluster/gate":    {},
 		"cluster":         {"cluster/journal", "cluster/gate", timeText, dialer},
-		"session":         {"cluster/journal", "cluster/gate"},
+		"session":         {"cluster/journal", "cluster/gate", passwordHash},
+		passwordHash:      {},
 		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, conditions, dialer},
 		waitingRules:      {"cluster/gate"},
 		conditions:        {"cluster"}, // for phrases
@@ -101,9 +105,9 @@ func TestImportsRunOneWay(t *testing.T) {
 		authenticator:     {},
 		"deploy":          {},
 		"docs":            {},
-		"bench":           {"core-adapter", "cluster/gate", waitingRules, authenticator}, // the congestion models and the gate, for simulations in virtual time
+		"bench":           {"core-adapter", "cluster/gate", waitingRules, authenticator, passwordHash}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
-			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, dialer, authenticator,
+			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, dialer, authenticator, passwordHash,
 		},
 	}
 	allowed["cmd"] = append([]string{"internal"}, allowed["internal"]...)

@@ -56,6 +56,8 @@ type Config struct {
 	BreachedFile  string        `help:"File with leaked passwords, created by 'netbank breached build'. Customers cannot choose them. A few thousand common passwords are refused without this file." type:"path" group:"Customer pages:"`
 	BreachedRange string        `help:"Online service to ask for more leaked passwords, with the interface of Have I Been Pwned's range search, such as https://api.pwnedpasswords.com/range. It sees only the first five digits of a password's hash. Default: none." group:"Customer pages:" placeholder:"URL"`
 
+	NoHashAssembly bool `help:"Hash passwords with golang.org/x/crypto instead of netbank's own AVX2 code. The hashes are the same, and take more than twice as long." group:"Customer pages:"`
+
 	Cluster         string   `help:"ID of the cluster, the same on all its nodes. Used with --peer-addr or --role worker." default:"netbank" group:"Cluster:"`
 	PeerAddr        string   `help:"Address on which this node listens for the other nodes (TLS 1.3 with the cluster's own certificates). Default: none, the node runs alone." group:"Cluster:"`
 	PeerAdvertise   string   `help:"host:port at which the other nodes reach --peer-addr. Default: --peer-addr." group:"Cluster:"`

@@ -32,11 +32,23 @@ const (
 	memoryAdjust = 500 * time.Millisecond
 )
 
+// heapTarget returns MemoryLimit, or half of the node's Memory if that is less.
+func heapTarget(memory int64) int64 {
+	if memory == 0 {
+		return MemoryLimit
+	}
+	return min(MemoryLimit, memory/2)
+}
+
+// HashMemory returns how many bytes of a node's Memory the password hashes may use at once: a sixth of what the heap's
+// target leaves. Garbage can double that, and a second hashing process can double it again. It returns 0 for 0.
+func HashMemory(memory int64) int64 { return max(memory-heapTarget(memory), 0) / 6 }
+
 // memoryLimit returns Go's soft memory limit in bytes, and how much the heap may grow between two collections, in
-// percent (-1: without end), for so many bytes of liveMemory.
-func memoryLimit(live uint64) (limit int64, growth int) {
+// percent (-1: without end), for so many bytes of liveMemory and a heapTarget.
+func memoryLimit(live uint64, target int64) (limit int64, growth int) {
 	if live <= memoryLive {
-		return max(MemoryLimit, int64(live)+memoryHeadroom), -1
+		return max(target, int64(live)+memoryHeadroom), -1
 	}
 	return math.MaxInt64, memoryGrowth
 }
@@ -62,8 +74,9 @@ func BoundMemory(ctx context.Context) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
+	target := heapTarget(Memory())
 	for range ticks.NowAndEvery(ctx, memoryAdjust) {
-		limit, growth := memoryLimit(liveMemory())
+		limit, growth := memoryLimit(liveMemory(), target)
 		debug.SetMemoryLimit(limit)
 		if os.Getenv("GOGC") == "" {
 			debug.SetGCPercent(growth)
@@ -72,7 +85,21 @@ func BoundMemory(ctx context.Context) {
 }
 
 // Memory returns the bytes of memory that this process may use; 0: not known.
-func Memory() int64 { return machineMemory("/proc/meminfo", OwnCgroup()) }
+func Memory() int64 {
+	groups, _ := os.ReadFile("/proc/self/cgroup")
+	return machineMemory("/proc/meminfo", memoryCgroupOf(string(groups), cgroupRoot))
+}
+
+// memoryCgroupOf is like cgroupOf, but prefers a memory controller of version 1. In a container that directory may not
+// exist; the limit is then in one above it.
+func memoryCgroupOf(of, root string) string {
+	for line := range strings.Lines(of) {
+		if _, path, ok := strings.Cut(strings.TrimSpace(line), ":memory:"); ok {
+			return filepath.Join(root, "memory", filepath.Clean("/"+path))
+		}
+	}
+	return cgroupOf(of, root)
+}
 
 // machineMemory returns the bytes of memory of the machine, or the limit of the control group or of one above it if that is
 // less. It returns 0 if it cannot tell.
@@ -83,9 +110,11 @@ func machineMemory(meminfo, group string) (bytes int64) {
 	}
 	bytes <<= 10
 	for ; len(group) > 1; group = filepath.Dir(group) {
-		text, _ := os.ReadFile(filepath.Join(group, "memory.max"))
-		if most, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
-			bytes = min(bytes, most)
+		for _, name := range []string{"memory.max", "memory.limit_in_bytes"} { // versions 2 and 1
+			text, _ := os.ReadFile(filepath.Join(group, name))
+			if most, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
+				bytes = min(bytes, most)
+			}
 		}
 	}
 	return bytes

@@ -15,7 +15,7 @@ import (
 func TestEverythingIsBounded_MemoryWhileLittleIsLive(t *testing.T) {
 	f := func(live uint64, limit int64, growth int) {
 		t.Helper()
-		if gotLimit, gotGrowth := memoryLimit(live); gotLimit != limit || gotGrowth != growth {
+		if gotLimit, gotGrowth := memoryLimit(live, MemoryLimit); gotLimit != limit || gotGrowth != growth {
 			t.Errorf("with %d MiB live the limit is %d MiB and the growth %d %%, want %d and %d", live>>20, gotLimit>>20, gotGrowth, limit>>20, growth)
 		}
 	}
@@ -51,6 +51,20 @@ func TestEverythingIsBounded_TheLimitIsInForceAndTheEnvironmentIsNotOverruled(t 
 	f("1GiB", "", math.MaxInt64, 50)
 }
 
+func TestHeapAndHashes_FitIntoTheContainer(t *testing.T) {
+	f := func(memoryMiB, heapMiB, hashMiB int64) {
+		t.Helper()
+		heap, _ := memoryLimit(0, heapTarget(memoryMiB<<20))
+		if hashes := HashMemory(memoryMiB << 20); heap>>20 != heapMiB || hashes>>20 != hashMiB {
+			t.Errorf("of %d MiB the heap gets %d and hashes %d, want %d and %d", memoryMiB, heap>>20, hashes>>20, heapMiB, hashMiB)
+		}
+	}
+	f(0, 320, 0) // not known
+	f(256, 128, 21)
+	f(512, 256, 42)
+	f(2048, 320, 288)
+}
+
 // If stacks did not count, they would use up the headroom, and the node would do nothing but collect garbage.
 func TestLiveMemory_CountsTheStacksOfWaitingRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -75,7 +89,9 @@ func TestMachineMemory_IsTheLeastOfTheMachineAndItsControlGroups(t *testing.T) {
 	root := t.TempDir()
 	for name, text := range map[string]string{
 		"meminfo": "MemTotal:        8388608 kB\nMemFree: 1 kB\n", "open/memory.max": "max\n", "large/memory.max": "99999999999\n",
-		"slice/memory.max": "1073741824\n", "slice/unit/memory.max": "max\n",
+		"slice/memory.max": "1073741824\n", "slice/unit/memory.max": "max\n", "slice/unit/cpu.stat": "",
+		"memory/memory.limit_in_bytes": "2147483648\n", "memory/unit/memory.limit_in_bytes": "536870912\n",
+		"memory/open/memory.limit_in_bytes": "9223372036854771712\n",
 	} {
 		path := filepath.Join(root, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
@@ -85,6 +101,17 @@ func TestMachineMemory_IsTheLeastOfTheMachineAndItsControlGroups(t *testing.T) {
 	for group, want := range map[string]int64{"open": 8 << 30, "large": 8 << 30, "slice/unit": 1 << 30} {
 		if got := machineMemory(filepath.Join(root, "meminfo"), filepath.Join(root, group)); got != want {
 			t.Errorf("%s: %d bytes, want %d", group, got, want)
+		}
+	}
+	for groups, want := range map[string]int64{
+		"":                                 8 << 30,
+		"0::/slice/unit\n":                 1 << 30,
+		"4:memory:/unit\n0::/slice/unit\n": 512 << 20,
+		"4:memory:/open\n":                 2 << 30,
+		"5:cpu:/unit\n4:memory:/path/on/the/host\n": 2 << 30,
+	} {
+		if got := machineMemory(filepath.Join(root, "meminfo"), memoryCgroupOf(groups, root)); got != want {
+			t.Errorf("%q: %d bytes, want %d", groups, got, want)
 		}
 	}
 	if got := machineMemory(filepath.Join(root, "missing"), ""); got != 0 {
