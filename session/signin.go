@@ -280,9 +280,9 @@ func (s *Store) claimed(names forms) (customer journal.Customer, against Hash, b
 	if !found {
 		// This is the work that a customer's record needs, with dummy data. It takes only microseconds, against
 		// milliseconds for a hash, but the difference could be measured.
-		_, _ = s.opener.Open(PasswordPurpose(nobody), s.decoy)
-		_, _ = ParseHash(s.decoyPHC)
-		return journal.Customer{ID: nobody}, Hash{}, nil
+		_, _ = s.opener.Open(PasswordPurpose(0), s.decoy)
+		_, _ = parseImported(s.decoyPHC, s.cheap)
+		return journal.Customer{ID: nobody, PasswordSealed: s.decoy}, Hash{}, nil
 	}
 	against, broken = s.hashOf(&customer)
 	return customer, against, broken
