@@ -59,6 +59,14 @@ func (c *Config) normalSeatsMax() int {
 	return min(cmp.Or(c.Reserve, c.Emergency, derivedSeatsMax), derivedSeatsMax)
 }
 
+// seatsBeyond returns up to how many seats late answers may take the limit beyond a derived ceiling, or 0 if the ceiling is set.
+func (c *Config) seatsBeyond(set *journal.Policy) int {
+	if c.seats(set) > 0 {
+		return 0
+	}
+	return c.normalSeatsMax()
+}
+
 // neededSeats returns the seats that the stated capacity takes by Little's law, or 0 if a factor is unknown.
 func neededSeats(set *journal.Policy, latency time.Duration) int {
 	return int(math.Ceil(float64(set.CoreCapacity) * latency.Seconds()))

@@ -73,7 +73,7 @@ type leader struct {
 	storeSeatsAfter gate.Time
 	expected        expectedLimit
 	expiringTargets bool
-	ceiling         int // the gate's, for the level in force
+	ceiling         gateCeiling // the gate's, for the level in force
 	policy          policyVersions
 	adopted         Policy                    // the policy that the gate applies
 	linePausedUntil journal.Millis            // until when the line stands still because of that policy
@@ -377,7 +377,7 @@ func (l *leader) establishLeadership(term uint64, vote clockVote) {
 	l.betterSince, l.clockRight = 0, l.now
 	l.latency.reset(l.n.storedLatency())
 	config := l.gateConfig(found)
-	l.gate, l.ceiling, l.policy, l.adopted = gate.New(config), config.Ceiling, policyVersions{}, l.n.cfg.policy(new(journal.Policy))
+	l.gate, l.ceiling, l.policy, l.adopted = gate.New(config), gateCeiling{seats: config.Ceiling}, policyVersions{}, l.n.cfg.policy(new(journal.Policy))
 	l.applyPolicy()
 	l.started, l.expired, l.pruned = l.now, l.now, l.now
 	// Calls without journal entries that earlier processes left inside the core have not been reported yet. A journal

@@ -147,15 +147,27 @@ func (l *leader) applyShares(p Policy) {
 	l.decide(l.gate.SetShares(l.now, p.Shares, p.Weights, l.decisions[:0]))
 }
 
+// gateCeiling is what the gate was last told about its ceiling.
+type gateCeiling struct {
+	seats  int
+	most   int // see seatsBeyond
+	stated uint32
+}
+
 func (l *leader) applyLevel(set *journal.Policy) {
 	level := l.n.Wishes().Level.Effective().Now
 	ceiling := l.n.cfg.ceilings(set, l.latency.value)[min(level.Value, journal.LevelEmergency)]
-	if ceiling == l.ceiling {
+	is := gateCeiling{ceiling, l.n.cfg.seatsBeyond(set), set.CoreCapacity}
+	was := l.ceiling
+	if is == was {
 		return
 	}
-	l.n.logger.Info("the gate's ceiling has changed", "seats", ceiling, "were", l.ceiling, "level", level.Value)
-	l.ceiling = ceiling
-	l.decide(l.gate.SetCeiling(l.now, ceiling, l.decisions[:0]))
+	l.ceiling = is
+	l.decide(l.gate.SetDerivedCeiling(l.now, ceiling, is.most, weightDebit*float64(is.stated), l.decisions[:0]))
+	if ceiling == was.seats {
+		return
+	}
+	l.n.logger.Info("the gate's ceiling has changed", "seats", ceiling, "were", was.seats, "level", level.Value)
 	if normal := &l.n.cfg.Gate; !normal.Seek {
 		limit := normal.Limit
 		if limit == 0 {

@@ -10,7 +10,7 @@ const (
 // limit is the concurrency limit, in seats: configured, or found by limitSearch, and capped by the operator's ceiling.
 type limit struct {
 	requested int
-	ceiling   int // the operator's upper bound
+	ceiling   int // the upper bound in force: see ceilings
 	allowed   int // the result of both, stored because every event needs it
 }
 

@@ -90,6 +90,9 @@
 // A core that suddenly does much less shows that within a second. A probe window with fewer calls then tells whether it
 // has merely lost capacity, which leaves the limit where it is, or has a new knee.
 //
+// Very slow calls cost a third of the seats, but only while that makes them faster. If it does not, the answers are merely
+// delayed, and the search climbs, even past a ceiling that was derived from a shorter latency (SetDerivedCeiling).
+//
 // bench/sim runs the search against cores of many shapes.
 //
 // # Where things are

@@ -16,6 +16,9 @@ const (
 // placeOf returns the place nearest to a number of calls, which is at least 1.
 func placeOf(calls float64) int { return int(math.Log(calls)/placeStep + 0.5) }
 
+// placeAbove returns the lowest place that has so many seats.
+func placeAbove(seats int) int { return int(math.Ceil(math.Log(float64(seats)) / placeStep)) }
+
 // seatsAt returns the whole number of calls nearest to a place.
 func seatsAt(place int) int { return int(math.Exp(float64(place)*placeStep) + 0.5) }
 

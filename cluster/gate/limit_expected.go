@@ -42,6 +42,7 @@ func (g *Gate) ExpectLimit(now Time, seats int, latency time.Duration, atOnce bo
 		x.due = g.now + expectAgainAfter
 	}
 	x.seats, x.latency = max(seats, 0), latency
+	g.search.delay.usual = latency
 	if float64(g.estimate.answers) < 1/stretchGain { // or the first calls to a slow core would look like a stall
 		g.estimate.stretch = float64(latency)
 	}
@@ -49,7 +50,7 @@ func (g *Gate) ExpectLimit(now Time, seats int, latency time.Duration, atOnce bo
 		g.restartSearch(max(x.seats, int(x.shown), searchStart))
 	}
 	g.checkExpectation()
-	g.limit.request(g.search.seats + g.lost)
+	g.limit.request(g.search.allowed() + g.lost)
 	return g.fill(out)
 }
 
@@ -84,7 +85,10 @@ func (g *Gate) checkExpectation() {
 }
 
 // hasRoom reports whether a seat is free in a core that load has not slowed down. A refusal would then make no call faster.
-func (g *Gate) hasRoom() bool { return g.expected.unloaded && !g.stalled && !g.wanted() }
+func (g *Gate) hasRoom() bool {
+	unloaded := g.expected.unloaded || g.search.delay.explains(g.estimate.stretch)
+	return unloaded && !g.stalled && !g.wanted()
+}
 
 // restartSearch begins the search anew. A small limit is no hint at the knee: fast cores reach their peak far above it.
 func (g *Gate) restartSearch(seats int) {

@@ -8,14 +8,13 @@ const (
 	// once when the limit rises are not typical.
 	windowCalls        = 30
 	windowCallsPerSeat = 2.5
-	callsNeeded        = 20 // fewer calls say nothing
+	callsNeeded        = 20 // fewer calls say nothing, unless no more can be had
 
 	windowMin       = 50 * time.Millisecond  // the shortest that it takes calls
 	windowLatencies = 2.0                    // the same, as a multiple of the time of a call
 	windowEnough    = 800 * time.Millisecond // after which windowCalls calls are enough
 	windowMax       = 2 * time.Second        // the longest that a probe window goes on to begin windowCalls calls
 	windowFewMax    = 8 * time.Second        // the same to begin callsNeeded calls, if the seats are wanted
-	followMax       = 5 * time.Second        // the longest that a probe window waits for its calls to end
 
 	fullWanted = 0.5 // part of a probe window's time in which all seats must be wanted for it to count as full
 )
@@ -31,19 +30,24 @@ const (
 type probeWindow struct {
 	number      uint32        // which its calls bear; 0: there is no probe window
 	from, until Time          // when it took calls; until is 0 while it does
+	seatsBefore int           // the limit when it opened
 	wanted      time.Duration // the part of that time in which every seat was taken or a call waited
 	answers     float64       // of all calls in that time
 	slow        float64       // those of them that took more than slowBudget of their budgets
 
 	begun     float64
-	out       float64 // those of its calls that are still inside
-	heaviest  float64 // the largest of their weights
+	out       float64       // those of its calls that are still inside
+	heaviest  float64       // the largest of their weights
+	shortest  time.Duration // of those that have ended, without calls of little weight
 	latencies latencyHistogram
 }
 
 // closes returns when the probe window stops taking calls, given how many it has by now. slowness is how long a call
-// takes, in ns per unit of weight.
-func (t *probeWindow) closes(now Time, seats int, slowness float64) Time {
+// takes, in ns per unit of weight. For delay, see answerDelay.
+func (t *probeWindow) closes(now Time, seats int, slowness float64, delay time.Duration) Time {
+	if delay > 0 && t.begun >= float64(min(seats, windowCalls)) { // each seat takes one call in that time
+		return t.from + delay
+	}
 	least := windowMin
 	switch {
 	case t.begun < callsNeeded && float64(t.wanted) > fullWanted*float64(now-t.from): // few seats, each held for long
@@ -58,11 +62,11 @@ func (t *probeWindow) closes(now Time, seats int, slowness float64) Time {
 
 // ends returns when all calls of a closed probe window are answered, or have been inside for so long that more time would
 // not count.
-func (t *probeWindow) ends(slowness float64) Time {
+func (t *probeWindow) ends(slowness float64, timeout time.Duration) Time {
 	if t.out <= 0 {
 		return t.until
 	}
-	return t.until + Time(lower(latencyCut*slowness*t.heaviest, float64(followMax)))
+	return t.until + Time(lower(latencyCut*slowness*t.heaviest, float64(timeout)))
 }
 
 // used returns the part of a closed probe window's time in which all seats were wanted.

@@ -132,20 +132,24 @@ func TestLimitSearch_ALittleMoreWorkIsNotWorthSlowCalls(t *testing.T) {
 	}
 }
 
-// No probe window waits for calls as slow as these, so nothing is known about the core. That is no reason to hope for the
-// best.
-func TestLimitSearch_CallsTooSlowToBeMeasuredLowerTheLimit(t *testing.T) {
+// From the lowest limit, only a step up can tell this core from one whose answers are delayed. The step is taken back.
+func TestLimitSearch_VerySlowCallsOfAnOverloadedCoreLowerTheLimit(t *testing.T) {
+	const length = 5 * time.Minute
 	g := New(Config{Seek: true, CoreLimit: time.Minute})
 	core := &steadyCore{gate: g}
-	for now := Time(0); now < 2*time.Minute; now += time.Millisecond {
+	var lowest time.Duration
+	for now := Time(0); now < length; now += time.Millisecond {
 		core.callTime = time.Duration(len(core.inside)+1) * time.Second // one server
 		core.run(now, now+time.Millisecond, 100*time.Millisecond, Offer{Class: Confirm, Weight: 1, Budget: 10 * time.Second})
-		if found := g.Snapshot().Found; found > searchStart {
-			t.Fatalf("%d seats after %v, and calls take %v", found, now, core.callTime)
+		if g.search.best > 10 {
+			t.Fatalf("%d seats after %v, and calls take %v", g.search.best, now, core.callTime)
+		}
+		if g.search.best == searchMin {
+			lowest += time.Millisecond
 		}
 	}
-	if found := g.Snapshot().Found; found != searchMin {
-		t.Errorf("%d seats in the end", found)
+	if lowest < length/2 {
+		t.Errorf("the lowest limit held for %v of %v", lowest, length)
 	}
 }
 

@@ -235,6 +235,14 @@ func (g *Gate) unseat(slot int32) {
 	g.leave(slot)
 }
 
+// oldestGrant returns when the oldest call inside has begun, or the present time if there is none.
+func (g *Gate) oldestGrant() Time {
+	if g.oldest == none {
+		return g.now
+	}
+	return g.entries[g.oldest].granted
+}
+
 // calls sums up the calls inside that this gate has started itself and can expect answers to.
 type calls struct {
 	calls   int

@@ -13,6 +13,7 @@ const (
 	paceUsual  = 8               // windows before a mean counts as usual, since the first estimates of the capacity overshoot
 	paceMean   = 3 * time.Minute // memory of the mean; a line that is slow for longer is slow for good
 	paceSlow   = 0.8             // part of the mean below which a line is slow
+	paceLag    = 1.25            // the highest pace, as a multiple of the present lasting rate
 	paceLasts  = 1.5             // multiple of the time it has been slow, for which it is expected to stay so
 )
 
@@ -67,6 +68,7 @@ func (r *Room) measure(dt float64) {
 	}
 	gain := max(1-math.Exp(-length.Seconds()/paceSmooth.Seconds()), 1/float64(m.windows-paceAfter+1))
 	m.perSecond += gain * (pace - m.perSecond)
+	m.perSecond = min(m.perSecond, paceLag*r.lasting) // an average takes half a minute to forget a pace that was many times higher
 	if m.perSecond >= paceSlow*m.mean || m.measured < paceUsual {
 		m.slowSince = r.now
 	}

@@ -64,7 +64,7 @@ func (t *terminal) printPolicy(p *ops.Policy) {
 	}
 	t.say("seats     at most %d calls inside the core at level normal; can be set to 1 to %d", max(p.Seats, p.SeatsDerived), p.SeatsMax)
 	if p.SeatsDerived > 0 {
-		t.say("          they follow from the stated capacity and the core's unloaded latency")
+		t.say("          they follow from the stated capacity and the core's unloaded latency, and may be passed while its answers are delayed")
 	}
 	if p.CoreCapacity > 0 {
 		t.say("capacity  the core can do %d payments a second, as stated by an operator", p.CoreCapacity)

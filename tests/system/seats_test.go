@@ -57,7 +57,9 @@ func (b distantCore) announce() flow.Campaign {
 }
 
 // debit sends debits at 150 a second, and returns how many were refused.
-func (b distantCore) debit(n int) int {
+func (b distantCore) debit(n int) int { return b.debitAt(150, n) }
+
+func (b distantCore) debitAt(perSecond, n int) int {
 	var refused atomic.Int64
 	var sent sync.WaitGroup
 	for range n {
@@ -70,7 +72,7 @@ func (b distantCore) debit(n int) int {
 				b.T.Errorf("a debit ended with %+v: %v", x, err)
 			}
 		})
-		time.Sleep(time.Second / 150)
+		time.Sleep(time.Second / time.Duration(perSecond))
 	}
 	sent.Wait()
 	return int(refused.Load())
@@ -112,6 +114,28 @@ func TestSeats_AnOperatorsCeilingHoldsAndIsNamed(t *testing.T) {
 		b.change("policy set --close inquiry")
 		b.says(0, "policy show", "at most 2730 calls", "they follow from")
 	})
+}
+
+func TestSeats_LateAnswersPassADerivedCeilingOnly(t *testing.T) {
+	f := func(name, seats string, passes bool, flags ...string) {
+		t.Run(name, func(t *testing.T) {
+			withDistantCore(t, true, func(b distantCore) {
+				b.change("policy set --core-capacity 60 --seats " + seats)
+				b.debit(1)
+				b.debitAt(39, 5*39)
+				b.Faults(`{"extraLatencyMillis":1400}`)
+				b.debitAt(39, 45*39)
+				// They need 86 seats, and 72 carry five sixths of them.
+				if refused := b.debitAt(39, 500); (refused < 40) != passes || refused > 125 {
+					b.T.Errorf("%d of 500 debits were refused", refused)
+				}
+				b.says(0, "policy show", "at most 72 calls") // the stored latency is still that without load
+			}, flags...)
+		})
+	}
+	f("derived", "0", true)
+	f("policy", "72", false)
+	f("reserve", "0", false, "--core-seats-reserve=72")
 }
 
 func TestSeats_AConfiguredCeilingStays(t *testing.T) {

@@ -1,0 +1,113 @@
+//go:build simulator
+
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"netbank/cluster/gate"
+	"netbank/core-adapter/simulated/congestion"
+)
+
+const (
+	statedRate     = 60
+	derivedCeiling = 64
+	changeAt       = time.Minute
+)
+
+func pool() congestion.Model { return congestion.Model{Kind: congestion.Servers, Servers: 6} }
+
+// changing returns a sale before a core of statedRate, under a derived ceiling that may be passed up to most seats.
+func changing(t *testing.T, core congestion.Model, times float64, most int, seed uint64, changes ...Weather) *run {
+	t.Helper()
+	s := sale(core, 1, statedRate, times)
+	s.Stated = statedRate
+	s.Length = 5 * time.Minute
+	s.Weather = changes
+	r, err := prepare(s, upTo(derivedCeiling), seed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.adm.(*gate.Gate).SetDerivedCeiling(0, derivedCeiling, most, statedRate, nil)
+	return r
+}
+
+func delayed(by time.Duration) Weather { return Weather{At: changeAt, Capacity: 1, Delay: by} }
+
+// goOn plays some more time, and returns the payments a second and the highest limit in it.
+func (r *run) goOn(lasting time.Duration) (perSecond float64, limit int) {
+	paid, samples := r.result.InTime[Confirm], len(r.result.Samples)
+	r.s.Length = r.now + lasting
+	r.loop()
+	for _, s := range r.result.Samples[samples:] {
+		limit = max(limit, s.Limit)
+	}
+	return float64(r.result.InTime[Confirm]-paid) / lasting.Seconds(), limit
+}
+
+func (r *run) timeouts() uint64 { return r.adm.Snapshot().Tally.Expired }
+
+func TestDelay_AHealthyCoreGetsTheSeatsThatItNeeds(t *testing.T) {
+	t.Parallel()
+	f := func(delay, within time.Duration) {
+		t.Helper()
+		for _, core := range []congestion.Model{pool(), narrow(), convoying()} {
+			for _, seed := range sample(1, tuningSeeds(4)...) {
+				r := changing(t, core, 0.5, gate.CeilingMax, seed, delayed(delay))
+				r.goOn(changeAt + within)
+				paid, limit := r.goOn(time.Minute)
+				if paid < 0.9*statedRate/2 || r.timeouts() > 5 || float64(limit) > statedRate*delay.Seconds() {
+					t.Errorf("%+v, seed %d: %.1f payments a second with up to %d seats, and %d time-outs", core, seed, paid, limit, r.timeouts())
+				}
+			}
+		}
+	}
+	f(1500*time.Millisecond, 30*time.Second)
+	f(2600*time.Millisecond, 30*time.Second)
+	f(5*time.Second, time.Minute)
+}
+
+func TestDelay_ItsEndInARushDoesNotFloodTheCore(t *testing.T) {
+	t.Parallel()
+	const endsAt = 3 * time.Minute
+	for _, delay := range []time.Duration{2600 * time.Millisecond, 5 * time.Second} {
+		for _, seed := range sample(1, tuningSeeds(4)...) {
+			r := changing(t, narrow(), 1.5, gate.CeilingMax, seed, delayed(delay), Weather{At: endsAt, Capacity: 1})
+			_, before := r.goOn(endsAt + time.Second)
+			paid, after := r.goOn(40 * time.Second)
+			if before <= derivedCeiling || after > 32 || paid < 0.85*statedRate || r.timeouts() > 0 {
+				t.Errorf("%v, seed %d: from %d to %d seats, %.1f payments a second, and %d time-outs", delay, seed, before, after, paid, r.timeouts())
+			}
+		}
+	}
+}
+
+func TestDelay_AnOverloadedCoreIsNotTakenForADelayedOne(t *testing.T) {
+	t.Parallel()
+	for _, core := range []congestion.Model{pool(), narrow()} {
+		for _, seed := range sample(2, tuningSeeds(4)...) {
+			r := changing(t, core, 1.5, gate.CeilingMax, seed, Weather{At: changeAt, Capacity: 0.05})
+			r.goOn(changeAt + 30*time.Second)
+			if _, limit := r.goOn(3 * time.Minute); limit > 32 || r.timeouts() > 30 {
+				t.Errorf("%+v, seed %d: up to %d seats, and %d time-outs", core, seed, limit, r.timeouts())
+			}
+		}
+	}
+}
+
+func TestDelay_TheAnnouncedWaitFollowsASlowdown(t *testing.T) {
+	t.Parallel()
+	f := func(seats int, times float64, change Weather, carried float64) {
+		t.Helper()
+		r := changing(t, pool(), times, 0, TuningSeed, change)
+		r.adm.(*gate.Gate).SetCeiling(0, seats, nil)
+		r.goOn(changeAt + 25*time.Second)
+		if pace := r.line.pace.PerSecond * goesOn; pace > 1.5*carried || pace < carried/2 {
+			t.Errorf("waits are announced for %.1f payments a second, want about %v", pace, carried)
+		}
+	}
+	f(4, 0.5, delayed(2600*time.Millisecond), 1.5)
+	f(8, 1.5, delayed(5*time.Second), 1.6)
+	f(64, 1.5, Weather{At: changeAt, Capacity: 0.1}, 6)
+}
