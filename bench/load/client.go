@@ -33,8 +33,10 @@ type Dialer struct {
 	Addr    string
 	TLS     *tls.Config   // nil: plain
 	Timeout time.Duration // of a request; 0: DefaultTimeout
-	// Dial replaces net.Dialer. TLS runs over its connections.
+	// Dial replaces net.Dialer and TLS in tests.
 	Dial func(ctx context.Context) (net.Conn, error)
+	// NextAddr chooses the address of each connection; nil: Addr.
+	NextAddr func() string
 }
 
 // ErrUnreached means that no connection could be made, so the server has not seen the request.
@@ -43,10 +45,14 @@ var ErrUnreached = errors.New("load: no connection")
 func (d *Dialer) dial(ctx context.Context, sessions tls.ClientSessionCache) (c net.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
+	addr := d.Addr
+	if d.NextAddr != nil {
+		addr = d.NextAddr()
+	}
 	if d.Dial != nil {
 		c, err = d.Dial(ctx)
 	} else {
-		c, err = new(net.Dialer).DialContext(ctx, "tcp", d.Addr)
+		c, err = new(net.Dialer).DialContext(ctx, "tcp", addr)
 	}
 	switch {
 	case noHandle(err):
@@ -54,7 +60,7 @@ func (d *Dialer) dial(ctx context.Context, sessions tls.ClientSessionCache) (c n
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", ErrUnreached, err)
 	}
-	if d.TLS == nil {
+	if d.TLS == nil || d.Dial != nil {
 		return c, nil
 	}
 	config := d.TLS
@@ -65,7 +71,7 @@ func (d *Dialer) dial(ctx context.Context, sessions tls.ClientSessionCache) (c n
 	secured := tls.Client(c, config)
 	if err := secured.HandshakeContext(ctx); err != nil {
 		c.Close()
-		return nil, fmt.Errorf("%w: %s: %w", ErrUnreached, d.Addr, err)
+		return nil, fmt.Errorf("%w: %s: %w", ErrUnreached, addr, err)
 	}
 	return secured, nil
 }

@@ -2,7 +2,6 @@ package people
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -76,7 +75,5 @@ func addressOf(u *url.URL) string { return net.JoinHostPort(u.Hostname(), cmp.Or
 // dialInTurn spreads a dialer's connections over the entrances.
 func dialInTurn(d *load.Dialer, entrances []demo.Entrance, address func(demo.Entrance) string) {
 	var turn atomic.Uint64
-	d.Dial = func(ctx context.Context) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", address(entrances[turn.Add(1)%uint64(len(entrances))]))
-	}
+	d.NextAddr = func() string { return address(entrances[turn.Add(1)%uint64(len(entrances))]) }
 }
