@@ -229,6 +229,9 @@ func (l *leader) coreAnswered(e event) {
 		l.balanceAnswered(a.Elapsed) // before its seat is given to the next call
 	}
 	l.measureLatency(c, a.Word == Approved)
+	if a.Word != Approved {
+		l.gate.NoteDecline(c.ticket)
+	}
 	if e.timedOut {
 		l.detach(c)
 	} else {

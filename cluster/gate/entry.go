@@ -31,7 +31,8 @@ type entry struct {
 	place place
 	// Inside: the call's silence says nothing about the core, because it is a call of Resolve or was granted by an
 	// earlier leader.
-	apart  bool
-	stall  uint32 // inside: number of the stall in which the call was started as a probe; 0 if in none
-	window uint32 // inside: number of the probe window of the search in which the call was started; 0 if in none
+	apart    bool
+	declined bool   // see NoteDecline
+	stall    uint32 // inside: number of the stall in which the call was started as a probe; 0 if in none
+	window   uint32 // inside: number of the probe window of the search in which the call was started; 0 if in none
 }

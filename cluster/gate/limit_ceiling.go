@@ -12,7 +12,7 @@ const (
 type ceilings struct {
 	seats     int
 	most      int     // the operator's bound, if that is higher because seats is derived
-	perSecond float64 // the stated capacity from which it is derived
+	perSecond float64 // the stated capacity from which seats is derived
 }
 
 // SetDerivedCeiling sets a ceiling that follows from a capacity of perSecond debits and the core's usual latency. If

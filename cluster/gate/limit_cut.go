@@ -31,7 +31,9 @@ func (s *limitSearch) cutIfSlow(t *probeWindow, r sample, was int) {
 	if cutAgain*s.slowness < s.futile {
 		s.futile = 0
 	}
-	slow := t.used() >= fullWanted && 2*t.slow >= t.answers
+	unanswered := t.answers == 0 && t.timedOut()
+	mostlySlow := 2*t.slow > t.answers || unanswered
+	slow := mostlySlow && t.used() >= fullWanted
 	verySlow := s.delay.length > 0 || s.slowness*t.heaviest > float64(letInCallBudget)
 	seats := max(int(cutKeeps*float64(min(was, s.best))), searchMin)
 	switch {

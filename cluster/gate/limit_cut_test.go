@@ -108,6 +108,36 @@ func TestAnswerDelay_EndsOnlyIfManyAnswersAreEarly(t *testing.T) {
 		}
 	}
 	f(50*time.Millisecond, 2, true)
-	f(50*time.Millisecond, 5, false) // quick declines
-	f(time.Second, 1, false)         // the same in a core that has no delay
+	f(50*time.Millisecond, 5, false)
+	f(time.Second, 1, false) // a core that is always so slow has no delay
+}
+
+func TestAnswerDelay_QuickDeclinesDoNotEndIt(t *testing.T) {
+	for _, declined := range []bool{true, false} {
+		g := delayedCore(CeilingMax, 60, nil)
+		for range earlyAnswers {
+			ticket := g.entries[g.youngest].ticket
+			if declined {
+				g.NoteDecline(ticket)
+			}
+			g.Answer(g.now+time.Millisecond, ticket, time.Millisecond, false, nil)
+		}
+		g.Tick(g.now+pollEvery, nil)
+		if limit := g.Snapshot().Limit; (limit > 64) != declined {
+			t.Errorf("declined %v: a limit of %d", declined, limit)
+		}
+	}
+}
+
+func TestSeatCut_ConfirmationsThatWaitThroughAnOutageCostNoSeats(t *testing.T) {
+	for _, unreachable := range []bool{true, false} {
+		g := New(Config{Seek: true})
+		g.ExpectLimit(0, 165, 50*time.Millisecond, true, nil)
+		g.SetBreaker(0, unreachable, nil)
+		core := &steadyCore{gate: g, loses: func(int) bool { return true }}
+		core.run(0, 40*time.Second, 100*time.Millisecond, letIn)
+		if s := g.Snapshot(); s.Found != 165 || s.Queued == 0 {
+			t.Errorf("unreachable %v: %d seats, and %d wait", unreachable, s.Found, s.Queued)
+		}
+	}
 }

@@ -6,7 +6,7 @@ import "time"
 const (
 	delayMin = 500 * time.Millisecond // below it, probe windows follow each other quickly enough
 	// So many answers in less than two thirds of the delay show that it has ended. Each other answer lets earlyKept of them count
-	// on, so that a few quick declines do not add up.
+	// on, so that occasional ones do not add up.
 	earlyAnswers = 5
 	earlyKept    = 0.9
 	delaySlack   = 1.3 // calls that take up to this multiple of the delay have not been slowed down by load

@@ -38,7 +38,7 @@ type probeWindow struct {
 	begun     float64
 	out       float64       // those of its calls that are still inside
 	heaviest  float64       // the largest of their weights
-	shortest  time.Duration // of those that have ended, without calls of little weight
+	shortest  time.Duration // of those that have ended, without declines and calls of little weight
 	latencies latencyHistogram
 }
 

@@ -192,7 +192,7 @@ func (g *Gate) QueueWait(ahead int) (time.Duration, bool) {
 	seats := max(g.estimate.seats, 1)
 	seats -= min(float64(g.takenOf[Express]), g.shares[Express]*seats) // debits keep their share however many confirmations wait
 	wait := float64(max(ahead, 0)) * g.seatTime() / seats
-	return time.Duration(lower(wait, float64(BudgetMax))), !g.stalled && !g.breaker
+	return time.Duration(lower(wait, float64(BudgetMax))), !g.halted()
 }
 
 // seatTime returns how long a unit of work holds its seat, in ns: the time on the way, and the time in the core. The

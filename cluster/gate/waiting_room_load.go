@@ -45,7 +45,7 @@ func (g *Gate) Load() Load {
 		OtherRush:  g.queue.lengthOf[Express] > 0 && g.overloads[Express].later(g.now) > 0,
 		FlowQueue:  (g.queue.workOf[SignIn] + g.queue.workOf[Confirm]).weight(),
 		SignInHeld: 1, ConfirmHeld: 1, Usage: g.usage(),
-		Done: g.done, Wanted: g.wanted(), Halted: g.stalled || g.breaker, Stalls: g.stall,
+		Done: g.done, Wanted: g.wanted(), Halted: g.halted(), Stalls: g.stall,
 		Unasked: g.stalled && !g.breaker && g.own.calls+g.queue.length == 0, Sought: g.search.enabled, Climbs: g.search.climbing,
 	}
 }
