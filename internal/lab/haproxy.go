@@ -32,8 +32,8 @@ func haproxyHost(i int) string { return fmt.Sprintf("127.0.1.%d", i+1) }
 
 func (d *Dev) haproxySocket() string { return d.path("haproxy.sock") }
 
-// HAProxyProgram finds HAProxy, which packages often install outside the PATH of ordinary users.
-func HAProxyProgram() (string, error) {
+// haproxyProgram finds HAProxy, which packages often install outside the PATH of ordinary users.
+func haproxyProgram() (string, error) {
 	for _, name := range []string{haproxyName, filepath.Join("/usr/sbin", haproxyName)} {
 		if path, err := exec.LookPath(name); err == nil {
 			return path, nil
@@ -50,13 +50,13 @@ func (d *Dev) checkHAProxy() error {
 	if socket := d.haproxySocket(); len(socket) > socketPathMax {
 		return fmt.Errorf("--data-dir is too long: the path of HAProxy's socket, %s, has %d bytes and may have at most %d; choose a shorter directory", socket, len(socket), socketPathMax)
 	}
-	_, err := HAProxyProgram()
+	_, err := haproxyProgram()
 	return err
 }
 
 // haproxy returns HAProxy as a child process of the demo bank.
 func (d *Dev) haproxy() (*child, error) {
-	program, err := HAProxyProgram()
+	program, err := haproxyProgram()
 	if err != nil {
 		return nil, err
 	}

@@ -95,7 +95,7 @@ func (u *Up) start(r *demoBank, bank *setup.Bank, logs string, flags [][]string)
 		return err
 	}
 	if bank.HAProxy {
-		program, err := HAProxyProgram()
+		program, err := haproxyProgram()
 		if err != nil {
 			return exit.Usage("%w", err)
 		}

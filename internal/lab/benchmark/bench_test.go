@@ -314,8 +314,7 @@ func TestOverloadMeasuresBottlenecks(t *testing.T) {
 	f := func(name, multiple, step string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := measured(t, "overload", "--bottleneck", name, "--multiples", multiple, "--seconds", "2", "--pace", "0.001", "--customers", "300",
-				"--balancer", "own") // on a starved machine, HAProxy gives up its handshakes
+			r := measured(t, "overload", "--bottleneck", name, "--multiples", multiple, "--seconds", "2", "--pace", "0.001", "--customers", "300")
 			if !slices.ContainsFunc(r.Phase(name).Steps, func(s report.Step) bool { return s.Name == step && s.Completed > 0 }) {
 				t.Errorf("nobody completed %q: %v", step, r.Phase(name).Reasons)
 			}

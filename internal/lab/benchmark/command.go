@@ -64,7 +64,7 @@ type Command struct {
 	WorkerSignIns float64       `help:"Passwords that each worker can check per second. 0: 15." group:"scale-out, campaign:"`
 	Settle        float64       `help:"In scale-out, seconds to wait after each command before sign-ins are counted. 0: 6, the time that balancers need to use new workers fully. In campaign, seconds by which workers are started ahead. 0: 12." group:"scale-out, campaign:"`
 	KillLeader    bool          `help:"Kill the leader as soon as the request for more workers is recorded." group:"scale-out:"`
-	Balancer      string        `help:"Balancer in front of the nodes: own (part of the lab) or haproxy (must be installed). In overload it is for --bottleneck passwords, which takes haproxy if that is installed." enum:"own,haproxy," default:"" group:"scale-out, campaign, overload:"`
+	Balancer      string        `help:"Balancer in front of the nodes: own (part of the lab) or haproxy (must be installed). In overload it is for --bottleneck passwords." enum:"own,haproxy," default:"" group:"scale-out, campaign, overload:"`
 	Rate          float64       `help:"Customers per second; in campaign, those during the sale; in overload, those of a --bottleneck, instead of --multiples. 0: as defined by the scenario." group:"failover, rolling, scale-out, campaign, overload:"`
 	Down          float64       `help:"Seconds until a killed node is restarted. 0: as defined by the scenario." group:"failover, scale-out:"`
 	WebhookDelay  time.Duration `help:"How long the partner takes to answer a webhook. 0: 20ms."`
@@ -280,9 +280,6 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 	listener := "The customer listener is plain HTTP, as it is behind a balancer that ends TLS."
 	if o.Browsers() {
 		listener = "The customer listener has TLS. HAProxy ends the customers' TLS and begins its own; the lab's balancer leaves every handshake to the node."
-		if _, err := lab.HAProxyProgram(); err == nil {
-			o.Balancer = cmp.Or(o.Balancer, "haproxy")
-		}
 	}
 	var shown scenario.Progress
 	if !c.Quiet {

@@ -60,8 +60,9 @@ const (
 	seatsReserve = 1.5
 	// congested is how many times slower than at its best a core is when calls queue in it.
 	congested = 1.5
-	// HAProxy's processor time for a new connection, with TLS to browser and node, and for a request (docs/install.md#size-the-machines).
-	handshakeMillis, requestMillis = 2.5, 0.3
+	// HAProxy's processor time for a new connection, with TLS to browser and node, and for a request (docs/performance.md#tls-and-the-balancer).
+	handshakeMillis = 10.0
+	requestMillis   = 0.15
 	// lagMaxMillis is far above the delays of a busy scheduler.
 	lagMaxMillis = 100
 	cannotTell   = "The rehearsal cannot tell what bound the rate. "

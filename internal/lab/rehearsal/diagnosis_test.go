@@ -160,7 +160,7 @@ func TestTheBusiestCoordinatorIsAsBusyAsItReports(t *testing.T) {
 
 func TestDiagnose_SizesTheBalancerByWhatBrowsersHaveSent(t *testing.T) {
 	held := Step{Rate: 100, Paid: 100, Sustained: true, Arrivals: 1000, Connections: 2000, Requests: 11_000}
-	want := []string{"balancer needs  3 (calculated", "400 new TLS connections", "2400 requests"}
+	want := []string{"balancer needs  6 (calculated", "400 new TLS connections", "2400 requests"}
 	checkReport(t, []Step{held}, ops.Policy{}, Unfinished, want...)
 	held.Rate = 200
 	checkReport(t, []Step{held}, ops.Policy{}, None, want...)
