@@ -29,7 +29,7 @@ func TestPictureOfTheConsole(t *testing.T) {
 		t.Skip("takes two minutes; NETBANK_CONSOLE_PICTURE names the file to write")
 	}
 	reserved := ports.ForTest(t, 100)
-	lab := startLab(t, "--alone=false", "--nodes", "3", "--customers", "3000", "--node-port", strconv.Itoa(reserved.First), "--control-addr", reserved.Addrs[99])
+	lab := startLab(t, "--alone=false", "--nodes", "3", "--customers", "3000", "--core-seats", "128", "--node-port", strconv.Itoa(reserved.First), "--control-addr", reserved.Addrs[99])
 	c := &consoleLab{bankLab: lab, browser: startBrowser(t), address: lab.Operator.URL, token: lab.operatorToken(t)}
 	o := c.operator(t, "en", true)
 	o.resize(1360, 1000, "light")
@@ -46,11 +46,12 @@ func TestPictureOfTheConsole(t *testing.T) {
 	o.sees(".plot[data-samples]:not(.blank)")
 
 	programs.Start(t, harness.Command{Program: programs.Lab, Args: []string{"crowd", "--data-dir", lab.Path("."), "--people", "2900", "--per-second", "30"}})
-	charted(25)
+	charted(15)
 	lab.netbank(t, "scale", "out", "2", "--reason", "the sale begins", "--yes")
-	charted(35)
+	charted(15)
 	lab.faults(t, `{"extraLatencyMillis": 2500}`)
 	charted(25)
+	charted(30) // the gate has found out that the core needs more seats
 	o.sees("#verdict .button")
 	bottom := evaluate[float64](o.visitor, `document.querySelector('.charts').getBoundingClientRect().bottom`)
 	shot, err := png.Decode(bytes.NewReader(call(o.visitor, page.CaptureScreenshot, page.CaptureScreenshotParams{}).Data))
