@@ -26,7 +26,7 @@ func (g *Gate) SetDerivedCeiling(now Time, seats, most int, perSecond float64, o
 		g.ceiling.perSecond = perSecond
 	}
 	g.search.raise.seats = min(g.search.raise.seats, g.ceiling.needed(g.search.slowness))
-	g.limit.cap(max(g.ceiling.seats, g.search.raise.seats))
+	g.limit.cap(g.search.ceilingInForce(&g.ceiling))
 	return g.fill(out)
 }
 
@@ -48,6 +48,9 @@ func (c *ceilingRaise) overloaded(now Time) {
 		*c = ceilingRaise{safe: c.seats / 2, safeUntil: now + expectAgainAfter}
 	}
 }
+
+// ceilingInForce returns the ceiling, or what the search has raised it to.
+func (s *limitSearch) ceilingInForce(c *ceilings) int { return max(c.seats, s.raise.seats) }
 
 // raiseCeiling decides after the sample r how many seats are worth having, if the stated capacity needs more than the ceiling.
 func (s *limitSearch) raiseCeiling(c *ceilings, r sample) {
