@@ -115,7 +115,10 @@ func TestDeployedHAProxy_EndsRequestsAtASilentNodeButNotAtASlowOne(t *testing.T)
 			if server != "coordinator1" {
 				for _, backend := range []string{"customers", "partners"} {
 					slot := backend + "/" + server
-					askHAProxy(admin, fmt.Sprintf("set server %s addr 127.0.0.1 port %d; enable server %s; disable server %s/coordinator1", slot, port, slot, backend))
+					command := fmt.Sprintf("set server %s addr 127.0.0.1 port %d; enable server %s; disable server %s/coordinator1", slot, port, slot, backend)
+					if askHAProxy(admin, command) == nil {
+						t.Fatal("HAProxy's runtime API cannot be reached")
+					}
 				}
 				await(server)
 			}
