@@ -186,10 +186,16 @@ func (b *Bank) Start() {
 	b.T.Helper()
 	b.Node = b.Launch()
 	b.Await("the bank", func() bool { return b.Answers(b.Demo.Operator.URL + "/readyz") }, b.Node)
-	if b.Partner != nil { // their connections are those of the node's earlier life
-		b.Partner.Close()
-		b.Site.Close()
+	if b.Partner != nil {
+		b.CloseIdleConnections()
 	}
+}
+
+// CloseIdleConnections empties the clients' pools. They notice that a node has closed a connection only when they use
+// it, so each connection to a node that has ended would fail one call.
+func (b *Bank) CloseIdleConnections() {
+	b.Partner.Close()
+	b.Site.Close()
 }
 
 // Await waits for a condition, or fails the test: after UpWait, or when one of the processes ends.

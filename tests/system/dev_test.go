@@ -151,6 +151,7 @@ func (o *once) shop(c *flow.Customer) {
 			o.again.Add(1)
 		}
 		o.up() // "no leader" is an answer too, but says only what became of the repetition
+		o.reconnectAfter(err)
 		told, err = c.Pay(created.Link, false)
 	}
 	if errors.Is(err, flow.ErrNoCode) { // the code that was sent before the leader died is spent, and the next is half a minute away

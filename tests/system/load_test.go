@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"regexp"
 	"strings"
 	"sync"
@@ -126,6 +127,15 @@ func (l *load) again(why error) {
 	l.repeated.Add(1)
 	l.count(&l.hung, fmt.Sprint(why))
 	l.up()
+	l.reconnectAfter(why)
+}
+
+// reconnectAfter gives the next try a new connection if the last one broke. After an answer, the clients stay with their
+// nodes, so that a node that refuses remains under test.
+func (l *load) reconnectAfter(err error) {
+	if errors.Is(err, flow.ErrClosed) || errors.As(err, new(*net.OpError)) {
+		l.rig.CloseIdleConnections()
+	}
 }
 
 // up waits until the bank says that it is ready, for as long as a client would.
@@ -172,6 +182,9 @@ func (l *load) shop(c *flow.Customer, random *rand.Rand) {
 
 func (l *load) create(n int64) (flow.Created, bool) {
 	created, err := l.tryToCreate(n)
+	if err != nil {
+		l.rig.T.Logf("order %d: %v", n, err)
+	}
 	return created, err == nil
 }
 

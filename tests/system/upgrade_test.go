@@ -239,8 +239,7 @@ func upgradeWithMandates(t *testing.T, release string) {
 		t.Error("no debit in the background was settled")
 	}
 
-	u.Partner.Close() // connections to the nodes' earlier lives
-	u.Site.Close()
+	u.CloseIdleConnections()
 	if told, err := payer.Consent(awaiting.Link); err != nil || told != flow.ToldSettled {
 		t.Fatalf("the consent to a mandate from before the upgrade ended with %q at %s: %v", told, payer.Last, err)
 	}
@@ -301,8 +300,7 @@ func TestUpgrade_MandatesBeginWhenTheLastNodeIsNew(t *testing.T) {
 	l.finish()
 
 	// The keys are those of the refused calls, which have stored nothing.
-	u.Partner.Close() // connections to the nodes' earlier lives
-	u.Site.Close()
+	u.CloseIdleConnections()
 	u.Operate(0, []string{"partners", "import", u.saved(u.partners)})
 	mandate, _ := u.link("mandate")
 	atWorker := u.partnerAt(worker)
