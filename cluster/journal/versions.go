@@ -33,7 +33,8 @@ const (
 	VersionDecisions  = 22 // imports apply what has changed; blocks are a list; outdated requests are dropped; reset codes from support
 	VersionRestore    = 23 // drills are marked; a restore ends sessions and moves counters; lost payments are in doubt
 	VersionUptime     = 24 // retention counts only the time in which the bank has run
-	VersionNewest     = VersionUptime
+	VersionSafeguards = 25 // approvals of imports hold per record; lost payments count as in doubt
+	VersionNewest     = VersionSafeguards
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
