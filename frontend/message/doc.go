@@ -10,6 +10,8 @@
 // Ready returns ErrDown, and the page offers the customer another factor. A message that was not accepted in time can be
 // sent again (Again), for KeepFor.
 //
+// Failures for a few telephone numbers never keep a message from another.
+//
 // A 429 is no failure. For one number it delays only that message. For many it sets the pace of the queue, and Backlog
 // tells the waiting room.
 //

@@ -146,9 +146,7 @@ func TestGatewayThatIsDown_IsReportedAndTriedAgain(t *testing.T) {
 			return says(500)
 		}}
 		g, _ := open(t, f)
-		if err := g.Send(message); err != nil {
-			t.Fatal(err)
-		}
+		sendAll(t, FailuresMax, 0, g)
 		time.Sleep(TryFor - time.Second)
 		if err := g.Send(message); !errors.Is(err, ErrDown) {
 			t.Fatalf("Send = %v", err)
@@ -165,7 +163,7 @@ func TestGatewayThatIsDown_IsReportedAndTriedAgain(t *testing.T) {
 		if err := g.Ready(); err != nil || g.Failing() {
 			t.Fatalf("Ready = %v, Failing = %v", err, g.Failing())
 		}
-		if n := testutil.ToFloat64(g.metrics.results.WithLabelValues("late")); n != 1 {
+		if n := testutil.ToFloat64(g.metrics.results.WithLabelValues("late")); n != FailuresMax {
 			t.Fatalf("%v were late", n)
 		}
 	})
@@ -356,4 +354,35 @@ func TestGatewayAddress_MustBeHTTPSOrOnLoopback(t *testing.T) {
 	f("https://user:password@sms.example/", false)
 	f("sms.example", false)
 	f("", false)
+}
+
+func TestAFewFailingNumbers_HoldUpNeitherOthersNorAStop(t *testing.T) {
+	f := func(numbers, status int, failure, wantReady error, wantFlushed bool) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			g, _ := open(t, &far{answer: func(int) (*http.Response, error) {
+				if failure != nil {
+					return nil, failure
+				}
+				return says(status)
+			}})
+			sendAll(t, numbers, 0, g)
+			if g.Flushed() {
+				t.Error("a stop does not wait for the first tries")
+			}
+			time.Sleep(25 * time.Second)
+			if flushed, err := g.Flushed(), g.Send(message); flushed != wantFlushed || !errors.Is(err, wantReady) {
+				t.Errorf("%d numbers get %d, %v: Flushed = %v, Send = %v", numbers, status, failure, flushed, err)
+			}
+		})
+	}
+	for _, status := range []int{403, 408, 429, 500, 503} {
+		f(2, status, nil, nil, true)
+		f(FailuresMax-1, status, nil, nil, true)
+	}
+	f(2, 0, context.DeadlineExceeded, nil, true)
+	f(FailuresMax, 429, nil, nil, false)
+	f(FailuresMax, 500, nil, ErrDown, true)
+	f(1, 401, nil, ErrDown, true)
+	f(1, 0, errors.New("connection refused"), ErrDown, true)
 }

@@ -78,6 +78,13 @@ func (t *throttle) refuse(now time.Time, j *job, backlog bool) (exhausted bool) 
 	return len(t.unserved) == FailuresMax && now.Sub(t.unservedAt) > exhaustedAfter
 }
 
+// paces reports whether the gateway is limiting the bank's rate.
+func (t *throttle) paces(now time.Time) bool {
+	t.lock.Lock()
+	defer t.lock.Unlock()
+	return now.Before(t.pacedUntil)
+}
+
 // reserve books a try, and returns how long it should wait.
 func (t *throttle) reserve(now time.Time) time.Duration {
 	t.lock.Lock()

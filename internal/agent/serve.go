@@ -128,7 +128,13 @@ func (a *Agent) awaitQueue(pages *customer.Pages, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	for range ticks.NowAndEvery(ctx, DrainPollEvery) {
-		if g := a.messages.Gateway(); a.fence.Halted() != nil || pages.Queued() == 0 && (g == nil || g.Failing() || !g.Sending()) {
+		if a.fence.Halted() != nil {
+			return
+		}
+		if pages.Queued() > 0 {
+			continue
+		}
+		if g := a.messages.Gateway(); g == nil || g.Flushed() {
 			return
 		}
 	}

@@ -131,6 +131,30 @@ func TestAnOpenCircuitBreakerHidesNoFailedCodes(t *testing.T) {
 	})
 }
 
+func TestTwoFailingNumbersKeepNoCodeFromAThird(t *testing.T) {
+	gatewayAnswers(t, http.StatusInternalServerError, func(b *Bank) {
+		askForCode(b, 0)
+		askForCode(b, 1)
+		time.Sleep(9 * time.Second) // their next tries are some seconds away
+		b.Gateway.Refusal.Store(0)
+		askForCode(b, 2).wantUnsent(false)
+		if texts, _ := b.Gateway.Texts(b.Demo.Customers[2].Phone); len(texts) != 1 {
+			b.T.Errorf("the third customer has %d codes", len(texts))
+		}
+	})
+}
+
+func TestAStopDoesNotWaitForOneLimitedNumber(t *testing.T) {
+	gatewayAnswers(t, http.StatusTooManyRequests, func(b *Bank) {
+		askForCode(b, 0)
+		began := time.Now()
+		b.Restart()
+		if took := time.Since(began); took > 5*time.Second {
+			b.T.Errorf("the restart took %v", took)
+		}
+	})
+}
+
 func TestTheLimitsOfSingleNumbersAreNoFault(t *testing.T) {
 	gatewayAnswers(t, http.StatusTooManyRequests, func(b *Bank) {
 		for i := range 3 {
