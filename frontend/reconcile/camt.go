@@ -79,10 +79,8 @@ type camtReader struct {
 	elements int   // since start
 	start    int64 // the offset at which the current entry begins
 
-	statements bool
-	undated    int            // statements without a period
-	used       []string       // the elements from which references were taken
-	pages      map[string]int // by the kind of pagination: the last page so far, unless it was the very last
+	undated int            // statements without a period
+	pages   map[string]int // by the kind of pagination: the last page so far, unless it was the very last
 }
 
 // Token implements xml.TokenReader.
@@ -148,9 +146,22 @@ func (c *camtReader) end() error {
 	if c.unread+c.unbooked > 0 {
 		c.warnings = append(c.warnings, "the skipped entries were not compared; check that none of them is about a payment")
 	}
-	c.form = fmt.Sprintf("camt.053, as a statement of the %s's account; references from %s; each transaction counts as a line",
-		cmp.Or(c.options.View, ViewCustomer), cmp.Or(strings.Join(c.used, ", "), "no element"))
 	return nil
+}
+
+// form says how a file that is no table was read.
+func (f *File) form() string {
+	if !f.statements {
+		return ""
+	}
+	return fmt.Sprintf("camt.053, as a statement of the %s's account; references from %s; each transaction counts as a line",
+		cmp.Or(f.options.View, ViewCustomer), cmp.Or(strings.Join(f.used, ", "), "no element"))
+}
+
+func (f *File) noteUsed(element string) {
+	if !slices.Contains(f.used, element) && len(f.used) < namedMax {
+		f.used = append(f.used, element)
+	}
 }
 
 var (
@@ -289,13 +300,15 @@ func (c *camtReader) lineOf(amount *camtAmount, side string, reversal bool) (l l
 	return l, fmt.Errorf("the amount %.24q is not a number without a sign and with at most %d decimal places; write it in Amt, such as 1234.50", text, places)
 }
 
-// addTransaction finds out which of a transaction's references is the payment's.
+// addTransaction guesses which of a transaction's references is the payment's. Among several, chooseReferences decides.
 func (c *camtReader) addTransaction(e entry, references []camtReference, line int) error {
 	var id key
+	var all []candidate
 	best, from, idFrom := 0, "", ""
 	for _, r := range references {
 		name, text := r.XMLName.Local, strings.TrimSpace(r.Text+r.Proprietary)
-		rank := len(referenceElements) - slices.Index(referenceElements, name)
+		element := slices.Index(referenceElements, name)
+		rank := len(referenceElements) - element
 		k, err := keyOf(text)
 		switch wanted := c.options.Reference; {
 		case err != nil, wanted == "" && rank > len(referenceElements), wanted != "" && !strings.EqualFold(name, wanted):
@@ -308,9 +321,17 @@ func (c *camtReader) addTransaction(e entry, references []camtReference, line in
 			if text[0] == '0' && strings.Trim(text, "0123456789") != "" { // more like netbank's own than a serial number
 				rank += len(referenceElements)
 			}
+			all = append(all, candidate{reference: [referenceChars]byte(k[:]), line: uint32(c.last + 1), element: uint8(element), rank: uint8(rank)})
 			if rank > best {
 				e.key, best, from = k, rank, name
 			}
+		}
+	}
+	differ := slices.ContainsFunc(all, func(a candidate) bool { return a.reference != all[0].reference })
+	undecided := differ && c.options.Reference == ""
+	if undecided {
+		if c.candidates = append(c.candidates, all...); len(c.candidates) > candidatesMax {
+			return fmt.Errorf("the file has more than %d references to choose from; name the element that counts, such as --reference TxId", candidatesMax)
 		}
 	}
 	if id != (key{}) {
@@ -318,8 +339,8 @@ func (c *camtReader) addTransaction(e entry, references []camtReference, line in
 	}
 	switch {
 	case e.key != key{}:
-		if !slices.Contains(c.used, from) && len(c.used) < namedMax {
-			c.used = append(c.used, from)
+		if !undecided || e.key == id {
+			c.noteUsed(from)
 		}
 		return c.add(&e, c.last+1)
 	case e.state == reversed:

@@ -5,10 +5,13 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
+
+	"netbank/frontend/ops"
 )
 
 // document returns a camt.053 with a statement for each text of entries.
@@ -150,4 +153,47 @@ func FuzzStatement(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestTheJournalTellsItsReferenceFromTheCoresOwn(t *testing.T) {
+	f := func(own, entries string, all []ops.Payment, want string) {
+		t.Helper()
+		for i := 9; strings.Contains(entries, "<Refs><End"); i-- {
+			entries = strings.Replace(entries, "<Refs><End", fmt.Sprintf("<Refs><AcctSvcrRef>%s%d</AcctSvcrRef><End", own, i), 1)
+		}
+		check(t, told(document(8, entries), Options{}, firstDay, all), want)
+		check(t, told(document(8, entries), Options{}, Period{Written: firstDay.To}, all), want)
+	}
+	for _, own := range []string{"0a3f5c77e1b", "F03F5C77E1B", "01ZK4Q7TT2M", "99000000000"} {
+		f(own, entries, three(), allAgree)
+		f(own, strings.ReplaceAll(entries, "TxId>", "UETR>"), three(), allAgree)
+		f(own, entryA+entryR, three(), "agree 2; 2 missing")
+		f(own, entries, three()[:2], "agree 2; 3 refunded CNY 500") // the journal has lost it
+		f(own, entries+booked("12.34", "CRDT reversal", refs("<A>")), three(), "agree 2; 1 reversed")
+		f(own, entries+booked("12.34", "CRDT reversal", "<Refs><InstrId><A></InstrId><TxId>0B0000000007</TxId></Refs>"), three(), "agree 2; 1 reversed")
+		f(own, strings.Replace(entries, "202611110042", reference(2), 1), three(), allAgree) // a shop's order number
+	}
+}
+
+func TestPaymentsOfTheStatedPeriodAreListedOrCounted(t *testing.T) {
+	all := series(60, time.Hour, time.Minute)
+	f := func(period Period, from, to string, first, last int, want string) {
+		t.Helper()
+		var entries strings.Builder
+		for n := first; n <= last; n++ {
+			entries.WriteString(booked("12.34", "DBIT", refs(reference(n))))
+		}
+		check(t, told(document(8, dated(from, to, entries.String())), Options{}, period, all), want)
+	}
+	const start, end, counted = "11T00:00:00Z", "11T23:59:59Z", "agree 35; ; warning settled payments that are not compared yet: 25.…--date…"
+	unnamed := Period{Written: firstDay.To}
+	cutOff := midnight.Add(94*time.Minute + 30*time.Second)
+	f(unnamed, start, end, 1, 35, counted)
+	f(unnamed, start, end, 26, 60, counted)
+	f(unnamed, "11T00:00:00", "11T23:59:59", 1, 35, counted)
+	f(Period{Written: cutOff}, start, end, 1, 35, counted)
+	f(firstDay, start, end, 1, 35, "agree 35; 36 missing, …60 missing")
+	f(unnamed, start, end, 1, 59, "agree 59; 60 missing")
+	f(unnamed, start, "11T01:34:30Z", 1, 35, "agree 35; ")
+	f(Period{From: midnight, To: cutOff}, start, end, 1, 35, "agree 35; ")
 }

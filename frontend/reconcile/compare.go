@@ -87,6 +87,7 @@ type comparison struct {
 	widest, sure span
 	unrelated    bool // no debit of the file belongs to a settled payment
 	head, tail   edge
+	uncompared   int    // settled payments without a line, outside the inferred period but in the file's own
 	claimed      []bool // by the number of a line: a payment has it
 
 	// By the number of a line, and nil unless payments have a host's references; see assign.
@@ -114,6 +115,9 @@ func Compare(file *File, period Period, basis *ops.ReconciliationBasis, payments
 			lineless: map[string]bool{},
 		}
 	}
+	if err := file.chooseReferences(period, basis, payments); err != nil {
+		return nil, err
+	}
 	report, err := begin().run()
 	if err != errHostReferences {
 		return report, err
@@ -135,6 +139,14 @@ func (c *comparison) run() (*Report, error) {
 	granted := c.widest
 	if inferred {
 		granted.from = min(c.sure.from, c.widest.to)
+	}
+	for _, stated := range c.file.stated {
+		if inferred {
+			granted.from = min(granted.from, stated.from)
+		}
+		if period.To.IsZero() {
+			granted.to = max(granted.to, stated.to)
+		}
 	}
 	granted.from -= bookedWithin.Milliseconds()
 	if err := c.read(granted, func() bool { return inferred && !c.head.foreign }, c.weigh); err != nil {

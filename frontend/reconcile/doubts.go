@@ -96,7 +96,7 @@ func (c *comparison) misread() error {
 // warn completes the report by what the operator must check.
 func (c *comparison) warn() {
 	f := c.file
-	c.Form, c.IgnoredColumns, c.Skipped, c.Warnings = f.form, f.ignored, slices.Clone(f.skipped.first), slices.Concat(f.warnings, f.doubts)
+	c.Form, c.IgnoredColumns, c.Skipped, c.Warnings = f.form(), f.ignored, slices.Clone(f.skipped.first), slices.Concat(f.warnings, f.doubts)
 	if more := f.skipped.count - len(c.Skipped); more > 0 {
 		c.Skipped = append(c.Skipped, money.Grouped(int64(more))+" more")
 	}
@@ -104,6 +104,10 @@ func (c *comparison) warn() {
 		c.Warnings = append(c.Warnings, "the file is probably the wrong one: "+c.Distrusted)
 	} else if c.basis.GapFromMs != 0 && !c.given.From.IsZero() && !f.claims(c.named()) { // the rest may have lost payments
 		c.Warnings = append(c.Warnings, fmt.Sprintf("the file's own period (FrToDt: %s) is only a part of the named one; correct --from and --to", f.statedText))
+	}
+	if c.uncompared > 0 {
+		c.Warnings = append(c.Warnings, fmt.Sprintf("settled payments that are not compared yet: %d. They have no line, but may belong to the file's own period "+
+			"(FrToDt: %s); to list those that are missing, give --date, or --from and --to", c.uncompared, f.statedText))
 	}
 	about := func(lines named[int], text string) {
 		if lines.count == 0 {

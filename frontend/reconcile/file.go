@@ -148,7 +148,10 @@ type File struct {
 	rises, falls bool // of the time, from a line to the next
 	trend        int  // of the keys, which grow with time: how many more rise than fall
 
-	form             string
+	statements bool        // it is camt.053
+	used       []string    // the elements from which references were taken
+	candidates []candidate // until chooseReferences
+
 	directed         bool // it tells debits from refunds by the side of an account
 	ignored          []string
 	skipped          named[string]
@@ -193,6 +196,11 @@ func ReadWith(r io.Reader, options Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	f.sort()
+	return f, nil
+}
+
+func (f *File) sort() {
 	for _, b := range &f.buckets {
 		slices.SortFunc(b, func(x, y line) int {
 			if x.key != y.key {
@@ -201,7 +209,6 @@ func ReadWith(r io.Reader, options Options) (*File, error) {
 			return f.byBooking(x, y)
 		})
 	}
-	return f, nil
 }
 
 // peek returns the beginning of a file, and a reader of all of it. That is r if possible, which spares a table a temporary copy.

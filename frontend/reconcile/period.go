@@ -61,6 +61,7 @@ func (c *comparison) booked(p *ops.Payment) span {
 type edge struct {
 	payments []Finding
 	foreign  bool // they belong to another file
+	stated   int  // how many the file's own period includes
 }
 
 func (e *edge) add(f Finding, distanceMs int64) {
@@ -104,8 +105,15 @@ func (c *comparison) withoutLine(p *ops.Payment) {
 	if end := c.widest.to; c.given.To.IsZero() && p.Created+c.basis.ClockAheadMs <= end && end < at.to && at.to-end < busyWithin.Milliseconds() {
 		c.tail.foreign = true
 	}
+	stated := 0
+	if len(c.file.stated) > 0 && c.file.claims(at) {
+		stated = 1
+	}
 	if !c.widest.overlaps(at) {
 		c.Outside++
+		if c.given.To.IsZero() && at.from > c.widest.to {
+			c.uncompared += stated
+		}
 		return
 	}
 	f := findingOf(p, booking{})
@@ -118,9 +126,11 @@ func (c *comparison) withoutLine(p *ops.Payment) {
 		c.AtCutOff.add(f)
 	case late:
 		c.Outside++
+		c.tail.stated += stated
 		c.tail.add(f, at.from-c.sure.to)
 	default:
 		c.Outside++
+		c.head.stated += stated
 		c.head.add(f, c.sure.from-at.to)
 	}
 }
@@ -140,7 +150,9 @@ func (c *comparison) closePeriod() error {
 		return ErrPeriod
 	}
 	for _, e := range []*edge{&c.head, &c.tail} {
-		if !e.foreign {
+		if e.foreign {
+			c.uncompared += e.stated
+		} else {
 			c.Outside -= len(e.payments)
 			for _, f := range e.payments {
 				c.missing(f)
