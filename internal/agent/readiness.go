@@ -48,6 +48,7 @@ func (a *Agent) checks() []ops.Check {
 	}
 	if a.config.Standby {
 		checks = append(checks, ops.Check{Name: standbyCheck, Ask: a.checkStandby})
+		checks = append(checks, ops.Check{Name: "settings", Ask: func() error { return a.checkStandbySettings(a.member.LeaderReport().Checksums) }})
 	}
 	return checks
 }

@@ -2,8 +2,10 @@ package agent
 
 import (
 	"context"
+	"strings"
 
 	"netbank/cluster/phrase"
+	"netbank/internal/agent/config"
 	"netbank/internal/health"
 )
 
@@ -17,10 +19,24 @@ func (a *Agent) checkStandby() error {
 	return nil
 }
 
+// checkStandbySettings keeps a standby worker idle that would decide about payments by other rules than the leader. An active one
+// stays, or one coordinator with a new setting could take all workers out of a rush.
+func (a *Agent) checkStandbySettings(leaders map[string]uint32) error {
+	if !a.drainState.idle.Load() {
+		return nil
+	}
+	if flags := config.DifferingRules(a.config.SettingChecksums(), leaders); len(flags) > 0 {
+		return onlyHere(phrase.New("check.standby-settings", "flags", strings.Join(flags, ", ")), phrase.New("check.do.same-settings"))
+	}
+	return nil
+}
+
 // followAssignment makes this standby worker active or idle, as the leader says. During an election it stays as it is.
 func (a *Agent) followAssignment() {
-	active, assigned := a.member.LeaderReport().Standbys[a.member.ID()]
-	if !assigned || active != a.drainState.idle.Load() {
+	leader := a.member.LeaderReport()
+	active, assigned := leader.Standbys[a.member.ID()]
+	// The leader may have chosen this worker before it has heard of its settings.
+	if !assigned || active != a.drainState.idle.Load() || a.checkStandbySettings(leader.Checksums) != nil {
 		return
 	}
 	a.activity.served.Store(false) // each scale-out must show anew that balancers send customers

@@ -12,6 +12,7 @@ import (
 	"netbank/cluster/scaling"
 	"netbank/frontend/ops"
 	"netbank/internal/agent/config"
+	"netbank/internal/health"
 )
 
 const (
@@ -114,7 +115,7 @@ func (p *standbyPool) choose(pool []ops.ClusterNode) {
 		p.active[n.Node] = false
 		switch {
 		case cannotServe(n):
-			unusable = append(unusable, phrase.New("node", "n", uint32(n.Node)))
+			unusable = append(unusable, nameUnusable(n))
 		case chosen < s.Wanted:
 			p.active[n.Node] = true
 			if chosen++; n.Ready {
@@ -133,6 +134,17 @@ func (p *standbyPool) choose(pool []ops.ClusterNode) {
 		remedy := phrase.New("scaling.do.standby")
 		s.Stuck = &scaling.Fault{What: what.Text, WhatPhrase: what, Remedy: remedy.Text, RemedyPhrase: remedy}
 	}
+}
+
+// nameUnusable names a worker that is passed over, and the settings that are the cause. Such a worker looks healthy otherwise.
+func nameUnusable(n ops.ClusterNode) *phrase.Phrase {
+	name := phrase.New("node", "n", uint32(n.Node))
+	for _, why := range n.NotReadyPhrases {
+		if n.Up && health.OfCheck(why).Code == health.SettingsDiffer {
+			return phrase.New("scaling.standby.because", "node", name, "why", why)
+		}
+	}
+	return name
 }
 
 // cannotServe reports whether a worker of the pool is not known to be healthy.

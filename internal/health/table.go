@@ -14,6 +14,7 @@ const (
 	ClassClosed     Code = "class-closed"
 	KeyRotationDone Code = "key-rotation-done"
 	Other           Code = "other"
+	SettingsDiffer  Code = "settings-differ"
 )
 
 // Table returns all rows, which must not be changed.
@@ -51,7 +52,7 @@ var table = []Row{
 	row("name-server-slow", Warning, Node, "node.name-server"),
 
 	// Its settings.
-	row("settings-differ", Warning, Node, "node.config-drift"),
+	row(SettingsDiffer, Warning, Node, "node.config-drift", "check.standby-settings"),
 	row("proxy-untrusted", Warning, Node, "node.untrusted-proxy"),
 	row("reference-range-ignored", Warning, Node, "node.reference-range-lower"),
 	row("reference-range-pending", Note, Node, "node.reference-range-waits"),

@@ -2,6 +2,7 @@ package system
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -27,8 +28,8 @@ func withStandbys(t *testing.T, test func(standbyBank), flags ...string) {
 	})
 }
 
-func (b standbyBank) addStandby(name string) *testNode {
-	n := b.invite(name, ops.RoleWorker, 1, b.T.Addrs(3), "--standby", "--data-dir="+b.T.TempDir())
+func (b standbyBank) addStandby(name string, flags ...string) *testNode {
+	n := b.invite(name, ops.RoleWorker, 1, b.T.Addrs(3), append(flags, "--standby", "--data-dir="+b.T.TempDir())...)
 	b.launch(n)
 	time.Sleep(2 * time.Second)
 	return n
@@ -127,5 +128,30 @@ func TestStandby_TheLastNodesThatServeStay(t *testing.T) {
 		b.ready(10*time.Second, b.four)
 		maintain("undrain", 1)
 		b.ready(4 * time.Second)
+	})
+}
+
+func TestStandby_WithOtherRulesIsPassedOver(t *testing.T) {
+	t.Parallel()
+	banktest.Simulate(t, func(m banktest.Machine) {
+		b := standbyBank{testCluster: prepareCluster(m, 2)}
+		engine := "--risk-url=" + b.Serve(http.NotFoundHandler())
+		b.open(b.addFounders("--scale=standby", engine)...)
+		b.four = b.addStandby("four")
+		b.five = b.addStandby("five", engine, "--bank-hotline=95500")
+		const why = "node 4 (this standby worker stays idle, because it has another --risk-url than the leader"
+		b.says(0, "status", why)
+		time.AfterFunc(2*time.Second, func() { b.Answers("http://" + b.five.Customer + "/") })
+		b.change("scale out 1", why, "done: 1 worker")
+		b.says(75, "scale out 1 --reason sale --yes", why)
+
+		b.four.Kill()
+		b.launch(b.four)
+		b.leader().Kill()
+		for range 100 {
+			b.ready(50*time.Millisecond, b.five)
+		}
+		b.addStandby("six", engine, "--risk-silent-max=CNY=9999.00")
+		b.says(75, "scale status", why, "another --risk-silent-max")
 	})
 }

@@ -52,7 +52,21 @@ func (c *Config) SettingChecksums() map[string]uint32 {
 // Drift says which of its settings a node must have in common with the leader and has not. During an upgrade, one of them
 // may have flags that the other does not know.
 func Drift(own, leaders map[string]uint32) []health.Condition {
-	var flags []string
+	flags := differing(own, leaders)
+	if len(flags) == 0 {
+		return nil
+	}
+	return []health.Condition{health.New("node.config-drift", "flags", strings.Join(flags, ", "))}
+}
+
+// DifferingRules returns the flags of Drift without those that change only how pages and messages look.
+func DifferingRules(own, leaders map[string]uint32) []string {
+	return slices.DeleteFunc(differing(own, leaders), func(flag string) bool {
+		return strings.HasPrefix(flag, "--bank-") || flag == "--message-signature" || flag == "--planned-outages"
+	})
+}
+
+func differing(own, leaders map[string]uint32) (flags []string) {
 	for flag, sum := range own {
 		if other, ok := leaders[flag]; ok && other != sum {
 			if flag == coreTimeoutKey {
@@ -61,9 +75,6 @@ func Drift(own, leaders map[string]uint32) []health.Condition {
 			flags = append(flags, flag)
 		}
 	}
-	if len(flags) == 0 {
-		return nil
-	}
 	slices.Sort(flags)
-	return []health.Condition{health.New("node.config-drift", "flags", strings.Join(flags, ", "))}
+	return flags
 }
