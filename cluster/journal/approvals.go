@@ -114,6 +114,8 @@ func subjectOfRequest(c *Command) string {
 		return "operator " + strings.ToLower(body.AddOperator.Name)
 	case *command.Command_SetApprovalRule:
 		return "rule"
+	case *command.Command_PutPolicy:
+		return VerbPolicy
 	case *command.Command_ReleaseHold:
 		return "hold"
 	case *command.Command_ResolveLost:

@@ -101,6 +101,8 @@ func (m *Machine) outdates(a *Act, r *Request, before *baseline) bool {
 		return a.Verb == VerbOperatorAdd && m.Operators().Named(body.AddOperator.Name) != nil
 	case *command.Command_SetApprovalRule:
 		return a.Verb == VerbApprovalOn || a.Verb == VerbApprovalOff
+	case *command.Command_PutPolicy:
+		return a.Verb == VerbPolicy
 	case *command.Command_ApproveWish:
 		otherSeats := before.policy.Seats != m.policy.Seats || before.policy.CoreCapacity != m.policy.CoreCapacity
 		return Lever(body.ApproveWish.Lever) == LeverLevel && otherSeats

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+	"strings"
 
 	"netbank/cluster/journal/command"
 )
@@ -67,6 +68,13 @@ func (m *Machine) putPolicy(c *command.PutPolicy, out *Result) {
 	case c.Fence != m.policy.Version:
 		out.Verdict = NotAllowed
 	default:
+		act := Act{Verb: VerbPolicy, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: strings.Clone(c.Detail)}
+		if c.RaisesSeats && m.version >= VersionSafeguards && m.awaitApproval(&act, out) {
+			if out.Verdict == Done {
+				m.needs(VersionSafeguards)
+			}
+			return
+		}
 		next.Version, next.At = m.numberAfter(c.Fence), m.now
 		next.Reason, next.Operator = string([]byte(c.Reason)), string([]byte(c.Operator))
 		if c.RedirectShare != 0 && m.version >= VersionMandates {
@@ -79,7 +87,7 @@ func (m *Machine) putPolicy(c *command.PutPolicy, out *Result) {
 			m.needs(VersionStatistics)
 		}
 		m.policy = next
-		m.audit(Act{Verb: VerbPolicy, Operator: next.Operator, Reason: next.Reason, Detail: string([]byte(c.Detail))})
+		m.audit(act)
 	}
 }
 

@@ -105,3 +105,44 @@ func TestPolicy_RedirectShareWaitsForTheUpgrade(t *testing.T) {
 		t.Errorf("an earlier batch must ignore the share, as earlier nodes do: %v, %v, %+v", results, err, b.m.Policy())
 	}
 }
+
+func raising(fence uint64) *command.PutPolicy {
+	c := policy(fence)
+	c.RaisesSeats = true
+	return c
+}
+
+func TestPolicy_MoreSeatsWaitOnlyWhileApprovalIsOn(t *testing.T) {
+	f := func(b *bank, c *command.PutPolicy, waiting int) {
+		t.Helper()
+		b.must(Done, c)
+		if got := len(b.m.Requests(b.now)); got != waiting || int(b.m.Policy().Version) != 1-waiting {
+			t.Errorf("%d requests, and the policy is %+v", got, b.m.Policy())
+		}
+	}
+	f(newBank(t, DefaultLimits()), raising(0), 0)
+	f(newGuardedBank(t), policy(0), 0)
+	f(newGuardedBank(t), raising(0), 1)
+	if KindSince(withBody(raising(0))) != VersionSafeguards {
+		t.Error("an earlier version would apply it at once")
+	}
+}
+
+// As with TestRecordedJournalsReplay: if this fails, do not record again.
+func TestRecordedJournalWithRequestsForSeats(t *testing.T) {
+	const fixture = "testdata/journal-v25-seats"
+	if *record {
+		recordOn(t, fixtureQueue, fixture, func(b *bank, apply func(body any)) {
+			apply(ruling(true, "ann"))
+			apply(raising(b.m.Policy().Version))
+			apply(policy(b.m.Policy().Version))
+			apply(raising(b.m.Policy().Version))
+			apply(approving(b.m.Requests(b.now)[0].Number, "bob"))
+			apply(raising(b.m.Policy().Version))
+		})
+	}
+	m := replayed(t, fixture)
+	if waiting := m.Requests(m.now); len(waiting) != 1 || waiting[0].Verb != VerbPolicy {
+		t.Errorf("the recorded requests are %+v", waiting)
+	}
+}

@@ -360,6 +360,8 @@ func decideRequestNeeds(c *command.DecideRequest) versions {
 
 func putPolicyNeeds(c *command.PutPolicy) versions {
 	switch {
+	case c.GetRaisesSeats():
+		return knownFrom(VersionSafeguards)
 	case c != nil && c.CoreCapacity != nil:
 		return knownFrom(VersionStatistics)
 	case c.GetRedirectShare() != 0:

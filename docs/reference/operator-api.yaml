@@ -268,6 +268,7 @@ paths:
     post:
       operationId: setPolicy
       summary: Replace the whole policy. The call is refused if somebody else has changed the policy since its version was read. If the policy is the same, nothing happens.
+      description: While approval is on, a policy that may lead to more seats becomes a request, and the answer has `waits` and `request`.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/PolicyRequest'}}}}
       responses: *policyOrTarget
@@ -1471,6 +1472,7 @@ components:
         authenticator: {type: string, enum: [new, none], description: "With new, the bank makes a seed. Missing: it stays."}
         keepMandates: {type: array, items: {type: string, format: uuid}, description: "All others are revoked."}
         unblock: {type: boolean, description: "Also end the customer's present freeze, or else the only block. Other blocks, and later ones, stay."}
+        block: {type: integer, description: "End the block with this number instead, with or without `unblock`. Refused if the customer has only other blocks."}
     NodeRequest:
       type: object
       additionalProperties: false
@@ -2331,6 +2333,7 @@ components:
         replacedAuthenticators: {type: integer}
         replacedPhones: {type: integer}
         warned: {type: integer}
+        requestWarning: {type: string, description: "Lines wait, and the caller has used no personal token, so no personal token can approve them."}
         warnings: {type: array, maxItems: 100, items: {type: string}, description: "About lines that are imported, but may not work as meant."}
     ReportMonth: {type: string, pattern: '^[0-9]{4}-(0[1-9]|1[0-2])$', description: "A month in the bank's time zone."}
     ReportPartner:

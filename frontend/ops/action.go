@@ -76,7 +76,7 @@ func (p *port) perform(w http.ResponseWriter, r *http.Request, a action) {
 	attributes := append(slices.Clip(a.attributes), "reason", a.reason)
 	done, err := p.plan(&a, dry)
 	if err == nil && a.approval {
-		err = p.planApproval(r, done)
+		err = p.planApproval(r, a.command, done)
 	}
 	if err == nil && !dry {
 		err = p.execute(r, &a, done, attributes)

@@ -74,19 +74,30 @@ func (p *port) approvals(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, out)
 }
 
-// planApproval says that an action waits if the rule is on, or refuses a request that could never be approved.
-func (p *port) planApproval(r *http.Request, done *Change) error {
+// planApproval says that an action waits if the rule is on or its command asks for that, or refuses a request that could never be approved.
+func (p *port) planApproval(r *http.Request, cmd *journal.Command, done *Change) error {
 	switch o := p.ownOperators(); {
-	case o.Rule != journal.ApprovalOn:
+	case o.Rule != journal.ApprovalOn && !cmd.GetResolveLost().GetApproval():
 		return nil
 	case !o.Counts(caller(r), p.Bank.Now()):
 		return api.Refuse("problem.not-a-person", "operator", caller(r))
-	case len(p.Operators.Requests()) >= journal.RequestsMax:
+	case p.Operators != nil && len(p.Operators.Requests()) >= journal.RequestsMax:
 		return api.Refuse("problem.requests-full", "max", journal.RequestsMax)
 	}
 	done.Waits = true
 	done.Say(phrase.New("effect.if-approved", "command", "netbank approvals list"))
+	if note := certificateNote(caller(r)); note != nil {
+		done.Say(phrase.Warning(note))
+	}
 	return nil
+}
+
+// certificateNote tells a requester without a personal token who can approve. It is nil for any other.
+func certificateNote(requester string) *phrase.Phrase {
+	if !strings.HasPrefix(requester, journal.NameCertificate) {
+		return nil
+	}
+	return phrase.New("effect.needs-certificate", "operator", requester)
 }
 
 // findRequest enters the request that a committed command has become, if any.
@@ -132,6 +143,8 @@ func (p *port) planProposal(requester string) sentences {
 	effect := sentences{phrase.New("effect.needs-approval")}
 	if !p.ownOperators().Counts(requester, p.Bank.Now()) {
 		effect = append(effect, phrase.Warning(phrase.New("effect.unapprovable", "operator", requester)))
+	} else if note := certificateNote(requester); note != nil {
+		effect = append(effect, phrase.Warning(note))
 	}
 	return effect
 }

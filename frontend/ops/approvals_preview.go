@@ -29,6 +29,10 @@ func (p *port) previewApproval(r *http.Request, q *journal.Request) (effect sent
 		effect, err = p.previewRelease()
 	case *command.Command_ResolveLost:
 		effect, err = p.previewLost(body.ResolveLost)
+	case *command.Command_PutPolicy:
+		if p.Levers != nil {
+			effect = p.approvePolicy(body.PutPolicy)
+		}
 	case *command.Command_ApprovePlan:
 		if p.Plans != nil && p.Levers != nil {
 			effect = p.effectOf(&p.Plans.Schedule().Pending.Plan)

@@ -78,11 +78,7 @@ func (l blockList) choose(r *http.Request) (number uint64, effect sentences, err
 	number, _ = strconv.ParseUint(text, 10, 64)
 	meant := l.Meant(number, caller(r))
 	if meant == nil || text != "" && number == 0 {
-		var all sentences
-		for _, b := range l.Blocks {
-			all = append(all, phrase.New("item.block", "number", b.Number, "operator", b.Operator, "reason", b.Reason))
-		}
-		return 0, nil, api.Refuse("problem.which-block", "blocks", phrase.Join("join.clauses", all...), "command", l.end("NUMBER"))
+		return 0, nil, l.askWhich(l.end("NUMBER"))
 	}
 	if number, effect = 0, (sentences{l.text(meant)}); l.needNumbers() {
 		number = meant.Number
@@ -93,15 +89,36 @@ func (l blockList) choose(r *http.Request) (number uint64, effect sentences, err
 	return number, effect, nil
 }
 
-// endWith makes a recovery end the freeze, or else the only block. Any other may have nothing to do with the theft.
-func (l blockList) endWith(c *command.RecoverCustomer) {
-	switch b := cmp.Or(l.Freeze(), l.Meant(0, "")); {
+func blockItem(b *command.ListedBlock) *phrase.Phrase {
+	return phrase.New("item.block", "number", b.Number, "operator", b.Operator, "reason", b.Reason)
+}
+
+// askWhich refuses a request that names none of the blocks.
+func (l blockList) askWhich(remedy *phrase.Phrase) error {
+	var all sentences
+	for _, b := range l.Blocks {
+		all = append(all, blockItem(b))
+	}
+	return api.Refuse("problem.which-block", "blocks", phrase.Join("join.clauses", all...), "command", remedy)
+}
+
+// endWith makes a recovery end the block with a number. Without one it is the freeze, or else the only block: any other may have
+// nothing to do with the theft.
+func (l blockList) endWith(c *command.RecoverCustomer, number *uint64) error {
+	b := cmp.Or(l.Freeze(), l.Meant(0, ""))
+	if number != nil && len(l.Blocks) > 0 {
+		if b = l.Meant(*number, ""); b == nil || *number == 0 {
+			return l.askWhich(phrase.New("item.recover-block"))
+		}
+	}
+	switch {
 	case b == nil:
 	case l.needNumbers():
 		c.UnblockNumber = b.Number
 	default:
 		c.UnblockMs = b.AtMs
 	}
+	return nil
 }
 
 var (

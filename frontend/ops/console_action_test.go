@@ -140,6 +140,7 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 	f(customers, "unlock?username=wang", "called back", "wrong attempts of customer 7", "客户 7 的错误尝试记录")
 	f(customers, "reset-code?username=wang", "forgotten", "Mandates and passkeys stay", "代扣授权和通行密钥保持不变")
 	f(customers, "recover?username=wang&phone=%2B8613900005678&authenticator=none&unblock=yes", "theft", "The authenticator is removed", "身份验证器将被删除")
+	f(customers, "recover?username=wang&end-block=2", "theft", "is signed out", "客户 7")
 	customers.shows(200, "1234 5678 9012")
 	table, err := os.ReadFile("internal/console/action_table.go")
 	names := regexp.MustCompile(`name: "([\w-]+)", page:`).FindAllStringSubmatch(string(table), -1)

@@ -61,14 +61,16 @@ func (p *port) prepareRecovery(c *command.RecoverCustomer, secrets *Recovery, cu
 	}
 	access, _, err := p.Bank.Access(customer.ID)
 	var block journal.Block
-	if err == nil && in.Unblock {
+	if unblocks := in.Unblock || in.Block != nil; err == nil && unblocks {
 		block, err = p.Bank.Block(customer.ID)
 	}
 	if err != nil {
 		return readFailed(err)
 	}
 	c.SessionEpoch = uint64(access.Epoch)
-	p.blocksOf(customer.ID, block).endWith(c)
+	if err := p.blocksOf(customer.ID, block).endWith(c, in.Block); err != nil {
+		return err
+	}
 	if c.CodeDigest, err = p.newResetCode(customer.ID, secrets); err != nil {
 		return err
 	}
@@ -166,6 +168,9 @@ func (p *port) previewRecovery(c *command.RecoverCustomer, customer *journal.Cus
 	ended := blocks.EndedBy(c)
 	if ended != nil {
 		effect = append(effect, blocks.text(ended), phrase.New("effect.recover-unblock"))
+		if !ended.Freeze && ended.Operator != c.Operator {
+			effect = append(effect, phrase.Warning(phrase.New("effect.recover-others-block", "block", blockItem(ended))))
+		}
 	}
 	if staying := blocks.staying(ended); len(staying) > 0 {
 		effect = append(append(effect, staying...), phrase.Warning(phrase.New("effect.recover-blocked")))

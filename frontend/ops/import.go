@@ -103,6 +103,9 @@ func (p *port) importLines(w http.ResponseWriter, r *http.Request, parse imports
 	out, interrupted := job.Run(r.Context(), upload{r.Body, http.NewResponseController(w)})
 	audit.listRest()
 	tell()
+	if out.Waiting > 0 {
+		out.RequestWarning = certificateNote(caller(r)).String()
+	}
 	status := http.StatusOK
 	if out.Failed+out.Waiting > 0 {
 		status = http.StatusUnprocessableEntity

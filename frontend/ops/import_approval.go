@@ -36,7 +36,7 @@ func (p *port) requestWidening(r *http.Request, allow *command.AllowWidening, dr
 	}
 	var done Change
 	cmd := &journal.Command{Body: &command.Command_AllowWidening{AllowWidening: allow}}
-	if err = p.planApproval(r, &done); err == nil {
+	if err = p.planApproval(r, cmd, &done); err == nil {
 		changed := api.Refuse("problem.import-changed")
 		_, err = p.submit(cmd, refusals{journal.ConsentDiffers: changed, journal.BadCommand: changed})
 	}

@@ -234,3 +234,23 @@ func TestWorker_TakesSharedSessionsUnderALeaderThatKnowsNoSignOuts(t *testing.T)
 	network := fakeNetwork{dial: func(context.Context) error { return errors.ErrUnsupported }}
 	newTab(t, network.join(t, 4, 1), "").signIn(token).open("/support").shows(200, "Sign out")
 }
+
+func TestARequestByCertificateIsToldThatNoTokenCanApproveIt(t *testing.T) {
+	const warning = "No personal token can approve"
+	s := newStaffBank(t)
+	ann := s.add("ann", "operator")
+	s.add("bob", "operator")
+	s.post(ann, "/approvals/on", `{"reason":"x"}`, 200)
+	s.approval = true
+	f := func(path, body string) {
+		t.Helper()
+		if done := s.post(ann, path+"?dryRun=1", body, 200); strings.Contains(fmt.Sprint(done.Effect), warning) {
+			t.Errorf("with a personal token: %q", done.Effect)
+		}
+		sendAs(t, s.h, "first operator", "POST", "/api/v1"+path+"?dryRun=1", body, 200, warning)
+		sendAs(t, s.h, "first operator", "POST", "/api/v1"+path, body, 200, warning)
+	}
+	f("/operators", newcomer("carl", "operator"))
+	f("/policy", `{"fence":0,"shares":{},"weights":{},"seats":80,"closed":[],"reason":"x"}`)
+	f("/scale/level", `{"fence":0,"value":1,"reason":"x"}`)
+}

@@ -77,25 +77,29 @@ func (p *port) setPolicy(w http.ResponseWriter, r *http.Request) {
 	if int(put.GetCoreCapacity()) == now.CoreCapacity {
 		put.CoreCapacity = nil // the same
 	}
+	put.RaisesSeats = mayRaiseSeats(&now, &in) && p.Levers.Approval() // otherwise it also works during a rolling upgrade
+	cmd := &journal.Command{Body: &command.Command_PutPolicy{PutPolicy: put}}
 	p.perform(w, r, action{
-		name: "policy", reason: in.Reason, standalone: true, selfAudited: true, attributes: []any{"changes", detail},
+		name: "policy", reason: in.Reason, standalone: true, selfAudited: true, approval: put.RaisesSeats, attributes: []any{"changes", detail},
 		preview: func(m *Members) (sentences, error) { return p.previewPolicy(m, &now, &in, changes) },
-		do: func(context.Context, *Change) error {
+		do: func(_ context.Context, done *Change) error {
 			if len(changes) == 0 {
 				return nil
 			}
 			text := []rune(detail)
 			put.Operator, put.Detail = caller(r), string(text[:min(len(text), ReasonRunesMax)])
-			verdict, err := p.Levers.Move(&journal.Command{Body: &command.Command_PutPolicy{PutPolicy: put}})
+			verdict, err := p.Levers.Move(cmd)
 			switch {
 			case err != nil:
 				return err
 			case verdict == journal.NotAllowed:
 				return stalePolicy(p.Levers.Policy())
-			case verdict == journal.BadCommand && (put.RedirectShare != 0 || put.CoreCapacity != nil):
+			case verdict == journal.BadCommand && journal.KindSince(cmd) > journal.Version:
 				return errUpgrade
 			case verdict != journal.Done:
 				return phrase.Error("error.verdict-policy", "verdict", verdict)
+			case put.RaisesSeats:
+				p.findRequest(cmd, done)
 			}
 			return nil
 		},
@@ -120,7 +124,7 @@ func (p *port) previewPolicy(m *Members, now *Policy, in *PolicyRequest, changes
 	switch {
 	case in.Fence != now.Version:
 		return nil, stalePolicy(p.Levers.Policy())
-	case mayRaiseSeats(now, in) && p.Levers.Approval():
+	case mayRaiseSeats(now, in) && p.Levers.Approval() && p.ownOperators().Rule != journal.ApprovalOn: // the journal would not make it wait
 		return nil, api.Refuse("problem.seats-need-approval")
 	}
 	effect := append(elsewhere(m), changes...)
@@ -150,6 +154,27 @@ func (p *port) previewPolicy(m *Members, now *Policy, in *PolicyRequest, changes
 		}
 	}
 	return append(effect, phrase.New("effect.policy-stays")), nil
+}
+
+// approvePolicy shows the second operator every change of a request, whose detail may be cut short.
+func (p *port) approvePolicy(c *command.PutPolicy) sentences {
+	in := PolicyRequest{Seats: int(c.Seats), Shares: map[string]float64{}, Weights: map[string]float64{}}
+	for class := range gate.Class(gate.Classes) {
+		in.Shares[class.String()] = float64(c.Shares[class]) / journal.ShareWhole
+		if c.Closed&(1<<class) != 0 {
+			in.Closed = append(in.Closed, class.String())
+		}
+	}
+	for _, w := range c.Weights {
+		in.Weights[fmt.Sprint(w.Partner)] = float64(w.Hundredths) / journal.WeightUnit
+	}
+	if c.RedirectShare != 0 {
+		in.RedirectShare = new(float64(c.RedirectShare) / journal.ShareWhole)
+	}
+	if c.CoreCapacity != nil {
+		in.CoreCapacity = new(int(*c.CoreCapacity))
+	}
+	return policyDifferences(new(p.policyNow()), &in)
 }
 
 // closes describes the effect of closing each class.

@@ -49,14 +49,15 @@ type customerRecover struct {
 	Phone         string   `help:"The customer's new phone number, with country code; none removes the number. Default: it stays." placeholder:"NUMBER"`
 	Authenticator string   `help:"new prints the seed of a new authenticator; none removes it. Default: it stays." placeholder:"new|none"`
 	KeepMandate   []string `help:"A mandate that the customer recognises, and that is not revoked. May be repeated." placeholder:"ID"`
-	Unblock       bool     `help:"Also end the customer's freeze, or else the only block. Other blocks stay."`
+	Unblock       bool     `help:"Also end a block. Without --block that is the customer's freeze, or else the only block, whoever has made it."`
+	Block         *uint64  `help:"Number of the block to end, from \"netbank customers show\". Implies --unblock." placeholder:"NUMBER"`
 }
 
 // Help is what `netbank customers recover --help` says first.
 func (*customerRecover) Help() string {
 	return `Examples:
   netbank customers recover wang --reason "theft; identity verified at the branch, ticket 4711" --dry-run
-  netbank customers recover --id 17 --phone +8613800005678 --authenticator new --unblock --reason "phone stolen, ticket 4711"
+  netbank customers recover --id 17 --phone +8613800005678 --authenticator new --unblock --block 1 --reason "phone stolen, ticket 4711"
   netbank customers recover wang --keep-mandate 019ab0c4-5b7e-7c3a-9d2f-0123456789ab --reason "ticket 4711"
 
 Shows, and after confirmation ends, the customer's session, password, known devices, passkeys and mandates, also those that are added in between.
@@ -67,7 +68,7 @@ customer meanwhile.`
 
 // Run recovers the customer.
 func (c *customerRecover) Run(t *terminal) error {
-	request := ops.RecoverRequest{Reason: c.Reason, Phone: c.Phone, Authenticator: c.Authenticator, KeepMandates: c.KeepMandate, Unblock: c.Unblock}
+	request := ops.RecoverRequest{Reason: c.Reason, Phone: c.Phone, Authenticator: c.Authenticator, KeepMandates: c.KeepMandate, Unblock: c.Unblock, Block: c.Block}
 	return c.issueCode(t, c.path("/recover"), request, "the recovery")
 }
 

@@ -158,6 +158,9 @@ func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error
 	for _, widening := range withRest(result.Widenings, result.Widened+result.Waiting) {
 		fmt.Fprintf(t.err, "netbank: widens access: %s\n", widening)
 	}
+	if result.RequestWarning != "" {
+		fmt.Fprintf(t.err, "netbank: warning: %s\n", result.RequestWarning)
+	}
 	summary := fmt.Sprintf("imported %d", result.Imported)
 	if dry {
 		summary = fmt.Sprintf("%d lines can be imported", result.Imported)

@@ -96,6 +96,7 @@ func (i *mandatesImport) Run(t *terminal) error {
 			return err
 		}
 		if allowed.Waits {
+			t.printWarnings(&allowed)
 			rejected := before.report(t, file, "%d can be imported", news, "")
 			waits := fmt.Errorf("nothing is imported yet. %s Then repeat this command", allowed.Effect[len(allowed.Effect)-1])
 			return &exit.Error{Code: exitNotNow, Err: errors.Join(rejected, waits)}

@@ -27,13 +27,19 @@ func (d *resolveFlags) decide(t *terminal, node operator, verb string, body ops.
 	c := changeCommand{operator: node, changeFlags: d.changeFlags}
 	return c.change(t, "/api/v1/payments/"+url.PathEscape(strings.TrimSpace(d.Payment))+"/"+verb, body, func(done *ops.Change) error {
 		// A reversal may have been decided while the operator read the question.
-		for _, line := range done.Effect {
-			if !d.Yes && strings.HasPrefix(line, ops.Warning) {
-				fmt.Fprintln(t.err, line)
-			}
+		if !d.Yes {
+			t.printWarnings(done)
 		}
 		return nil
 	})
+}
+
+func (t *terminal) printWarnings(c *ops.Change) {
+	for _, line := range c.Effect {
+		if strings.HasPrefix(line, ops.Warning) {
+			fmt.Fprintln(t.err, line)
+		}
+	}
 }
 
 type paymentsResolve struct {

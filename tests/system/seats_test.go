@@ -153,11 +153,12 @@ func TestSeats_OneOperatorCannotRaiseThemThroughTheCapacity(t *testing.T) {
 	withDistantCore(t, true, func(b distantCore) {
 		b.Flags = []string{"--scale-approval"}
 		b.Restart()
-		b.says(1, "policy set --core-capacity 3000 --reason sale --yes", "turn approvals off")
+		time.Sleep(2 * time.Second) // until the flag has become the journal's rule
+		b.says(1, "policy set --core-capacity 3000 --reason sale --yes", "two people")
 		b.change("policy set --core-capacity 2000")
 		b.change("policy set --core-capacity 3000 --seats 64", "reserve and emergency")
-		b.says(1, "policy set --seats 65 --reason sale --yes", "turn approvals off")
-		b.says(1, "policy set --seats 0 --reason sale --yes", "turn approvals off")
+		b.says(1, "policy set --seats 65 --reason sale --yes", "two people")
+		b.says(1, "policy set --seats 0 --reason sale --yes", "two people")
 	})
 }
 

@@ -7466,7 +7466,10 @@ type PutPolicy struct {
 	// present value. Since version 15.
 	RedirectShare uint32 `protobuf:"varint,9,opt,name=redirect_share,json=redirectShare,proto3" json:"redirect_share,omitempty"`
 	// Payments a second that the core can do; 0 clears it, and without the field the present value stays. Since version 16.
-	CoreCapacity  *uint32 `protobuf:"varint,10,opt,name=core_capacity,json=coreCapacity,proto3,oneof" json:"core_capacity,omitempty"`
+	CoreCapacity *uint32 `protobuf:"varint,10,opt,name=core_capacity,json=coreCapacity,proto3,oneof" json:"core_capacity,omitempty"`
+	// The change may lead to more seats, and so needs a second operator while approval is on. The journal cannot tell,
+	// because seats also follow from the nodes' settings. Since version 25.
+	RaisesSeats   bool `protobuf:"varint,11,opt,name=raises_seats,json=raisesSeats,proto3" json:"raises_seats,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7569,6 +7572,13 @@ func (x *PutPolicy) GetCoreCapacity() uint32 {
 		return *x.CoreCapacity
 	}
 	return 0
+}
+
+func (x *PutPolicy) GetRaisesSeats() bool {
+	if x != nil {
+		return x.RaisesSeats
+	}
+	return false
 }
 
 // Weight is a partner's share of a class, relative to the shares of the other partners.
@@ -12364,7 +12374,7 @@ const file_journal_proto_rawDesc = "" +
 	"\vRecordSeats\x12\x1d\n" +
 	"\n" +
 	"latency_ms\x18\x01 \x01(\rR\tlatencyMs\x12\x10\n" +
-	"\x03max\x18\x02 \x01(\rR\x03max\"\xc9\x02\n" +
+	"\x03max\x18\x02 \x01(\rR\x03max\"\xec\x02\n" +
 	"\tPutPolicy\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x16\n" +
 	"\x06shares\x18\x02 \x03(\rR\x06shares\x12\x16\n" +
@@ -12376,7 +12386,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x06detail\x18\b \x01(\tR\x06detail\x12%\n" +
 	"\x0eredirect_share\x18\t \x01(\rR\rredirectShare\x12(\n" +
 	"\rcore_capacity\x18\n" +
-	" \x01(\rH\x00R\fcoreCapacity\x88\x01\x01B\x10\n" +
+	" \x01(\rH\x00R\fcoreCapacity\x88\x01\x01\x12!\n" +
+	"\fraises_seats\x18\v \x01(\bR\vraisesSeatsB\x10\n" +
 	"\x0e_core_capacity\"B\n" +
 	"\x06Weight\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x1e\n" +

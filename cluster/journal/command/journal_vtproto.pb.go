@@ -6786,6 +6786,16 @@ func (m *PutPolicy) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RaisesSeats {
+		i--
+		if m.RaisesSeats {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x58
+	}
 	if m.CoreCapacity != nil {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(*m.CoreCapacity))
 		i--
@@ -13687,6 +13697,9 @@ func (m *PutPolicy) SizeVT() (n int) {
 	}
 	if m.CoreCapacity != nil {
 		n += 1 + protohelpers.SizeOfVarint(uint64(*m.CoreCapacity))
+	}
+	if m.RaisesSeats {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -31397,6 +31410,26 @@ func (m *PutPolicy) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.CoreCapacity = &v
+		case 11:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RaisesSeats", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.RaisesSeats = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -156,7 +156,7 @@ func (s *staging) checkBank(ctx context.Context) error {
 	rule, err := fetch[ops.Approvals](ctx, s, "approvals")
 	if rule.Approval {
 		return exit.Usage("a second operator would have to approve the removal of each test customer; " +
-			"run `netbank approvals off --reason rehearsal` first, and `netbank approvals on --imports --reason rehearsal` afterwards")
+			"rehearse at a staging bank that does not require approval")
 	}
 	if len(left) > 0 {
 		say("%d test customers of another run are still in the bank. They will be removed first.", len(left))

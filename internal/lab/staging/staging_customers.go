@@ -68,7 +68,7 @@ func (s *staging) removeCustomers(ctx context.Context) (int, error) {
 		err = inParallel(ctx, len(left)-from, func(i int) error {
 			answer, err := post(ctx, s, "customers/"+stagingUsername(left[from+i])+"/remove", ops.CustomerRequest{Reason: stagingName})
 			if change := new(ops.Change); json.Unmarshal(answer, change) == nil && change.Waits {
-				return errors.New("removals wait for a second operator; run `netbank approvals off --reason rehearsal`")
+				return errors.New("removals wait for a second operator; have those in `netbank approvals list` approved, and repeat the command")
 			}
 			return unlessMissing(err)
 		})

@@ -33,9 +33,11 @@ type Account struct {
 type Imported struct {
 	Imported int      `json:"imported"`
 	Failed   int      `json:"failed"`
-	Errors   []string `json:"errors,omitempty"`   // the first ten, or with ?allErrors ImportErrorsMax; in order, each with its line
-	Warned   int      `json:"warned,omitempty"`   // how many warnings there are
-	Warnings []string `json:"warnings,omitempty"` // about lines that are imported, but may not work as meant; as Errors
+	Errors   []string `json:"errors,omitempty"` // the first ten, or with ?allErrors ImportErrorsMax; in order, each with its line
+	Warned   int      `json:"warned,omitempty"` // how many warnings there are
+	// RequestWarning says who cannot approve the lines that wait.
+	RequestWarning string   `json:"requestWarning,omitempty"`
+	Warnings       []string `json:"warnings,omitempty"` // about lines that are imported, but may not work as meant; as Errors
 	// OldHashes is how many of the imported lines have the password hash of another system.
 	OldHashes int `json:"oldHashes,omitempty"`
 	// What the imported lines have ended, or would in a dry run.
@@ -134,6 +136,7 @@ type RecoverRequest struct {
 	Authenticator string   `json:"authenticator,omitempty"` // FactorNew or FactorNone; empty: it stays
 	KeepMandates  []string `json:"keepMandates,omitempty"`
 	Unblock       bool     `json:"unblock,omitempty"` // also ends the freeze, or else the only block
+	Block         *uint64  `json:"block,omitempty"`   // ends the block with this number instead, with or without Unblock
 }
 
 // Recovery is what the customer needs after a recovery. The bank shows it once.

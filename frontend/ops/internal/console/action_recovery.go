@@ -12,7 +12,8 @@ var recoverFields = []field{
 	{name: "phone", kind: fieldText, optional: true},
 	{name: "authenticator", kind: fieldRadio, choices: []string{factorKept, api.FactorNew, api.FactorNone}, initial: factorKept},
 	{name: "keep", kind: fieldText, optional: true},
-	{name: "unblock", kind: fieldCheckbox},
+	{name: "end-block", kind: fieldNumber, optional: true},
+	{name: "unblock", kind: fieldHidden, optional: true}, // for addresses of earlier versions
 }
 
 const factorKept = "keep"
@@ -37,6 +38,10 @@ func planRecover(in *actionInput) (*actionPlan, *api.Problem) {
 	}
 	if request.Unblock {
 		command = append(command, "--unblock")
+	}
+	if in.Has("end-block") {
+		request.Block = new(uint64(in.number("end-block")))
+		command = append(command, "--block", in.Get("end-block"))
 	}
 	return &actionPlan{
 		path: "/api/v1/customers/" + segment(name) + "/recover", command: withArguments(command, name), subject: verbatim(name),
