@@ -22,6 +22,12 @@ func (n *Node) LogPosition() (p LogPosition) {
 	return p
 }
 
+// GrantedSinceRestore is journal.Machine.GrantedSinceRestore. It is false on a worker.
+func (n *Node) GrantedSinceRestore() (granted bool) {
+	_ = n.View(func(m *journal.Machine) { granted = m.GrantedSinceRestore() })
+	return granted
+}
+
 // Committed reads entries from the leader's log: see replica.Replica.Committed.
 func (n *Node) Committed(after uint64, bytesMax int) ([]replica.LogEntry, error) {
 	log, ok := n.log.(interface {

@@ -91,6 +91,26 @@ func (m *Machine) InFlightAtRestore(id PaymentID) bool {
 	return r.state == StateInDoubt && r.reason != ReasonCoreDiffers && r.epoch < m.epoch && r.granted <= max(restore.from, restore.at)
 }
 
+// GrantedSinceRestore reports whether the journal has a payment that was granted after the latest restore. It reads payments
+// from the beginning of the gap until it finds one.
+func (m *Machine) GrantedSinceRestore() (found bool) {
+	restore := m.lastRestore()
+	granted := func(r *paymentRecord) bool {
+		later := r.epoch == m.epoch || r.granted > max(restore.from, restore.at) // a new range changes the epoch too
+		return r.reference != 0 && later
+	}
+	for _, slot := range m.open.index {
+		if granted(m.open.cells.at(slot)) {
+			return true
+		}
+	}
+	m.scanFinished(keyAt(keyPayment, restore.from-m.limits.ClockSlack), func(r *paymentRecord, _ []byte) bool {
+		found = granted(r)
+		return !found
+	})
+	return found
+}
+
 // endInFlight ends such a payment as a conclusive line of the core's file says.
 func (m *Machine) endInFlight(line *Contradiction) {
 	if !m.InFlightAtRestore(line.Payment) || !m.find(line.Payment[:], &Result{}) {

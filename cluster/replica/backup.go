@@ -233,7 +233,7 @@ func (r *backupReader) header() (h BackupHeader, err error) {
 		return h, err
 	}
 	if string(head[:len(backupMagic)]) != backupMagic {
-		return h, fmt.Errorf("%w: it does not begin like one; name a file that 'netbank backup' has written", ErrBackup)
+		return h, fmt.Errorf("%w: it does not begin like one; name a file that 'netbank backup' has written, and first unpack or decrypt it if need be", ErrBackup)
 	}
 	version, length := binary.BigEndian.Uint16(head[len(backupMagic):]), binary.BigEndian.Uint32(head[len(backupMagic)+2:])
 	if version > BackupVersion {

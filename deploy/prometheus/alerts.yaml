@@ -68,6 +68,13 @@ groups:
         annotations:
           summary: 'The archive is {{ $value | humanizeDuration }} behind, and a disaster would lose that much'
           action: netbank status says why. Payments go on, and the archive catches up once its storage works
+      - alert: NetbankArchiveUnrestorable
+        expr: max(netbank_condition{code="archive-unrestorable"}) == 1
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: The archive has no snapshot that a restore could begin with
+          action: Run netbank backup now. netbank status says what is wrong with the archive
       - alert: NetbankArchiveFailing
         expr: netbank_archive_failing == 1
         for: 5m
@@ -286,7 +293,7 @@ groups:
           code!~"no-quorum|coordinator-down|standby-down|worker-too-old|clock-wrong|disk-nearly-full|disk-filling|load-shedding",
           code!~"core-unreachable|core-answers-unreadable|core-on-standby|core-inquiries-distrusted|node-cut-off|core-silent|core-full",
           code!~"held|in-doubt|disagreements|journal-filling|gateway-failing|risk-engine-silent|notices-late|notices-lost",
-          code!~"archive-failing|archive-behind|certificate-expires|node-certificate-expires|expires-soon"}) == 1
+          code!~"archive-failing|archive-behind|archive-unrestorable|certificate-expires|node-certificate-expires|expires-soon"}) == 1
         for: 5m
         labels: {severity: ticket}
         annotations:

@@ -229,6 +229,20 @@ tests:
             exp_annotations:
               summary: b cannot use the archive
               action: netbank status says why. Every coordinator must see the same storage, and be able to write to it
+  - name: an archive that cannot be restored pages, although it has no lag
+    interval: 15s
+    input_series:
+      - {series: 'netbank_condition{instance="a",code="archive-unrestorable",severity="warning"}', values: 0x4 1x40}
+    alert_rule_test:
+      - {alertname: NetbankArchiveUnrestorable, eval_time: 1m}
+      - {alertname: NetbankNeedsAttention, eval_time: 9m}
+      - alertname: NetbankArchiveUnrestorable
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: The archive has no snapshot that a restore could begin with
+              action: Run netbank backup now. netbank status says what is wrong with the archive
   - name: what ends is announced once, and a join token only on its last day
     interval: 1m
     input_series:

@@ -57,6 +57,8 @@ type Archive struct {
 	key      *kek.Key
 	calls    chan struct{}
 	timeout  time.Duration // CallTimeout, except in tests
+	watch    time.Duration // WatchFor, except in tests
+	recent   recentWrites
 	// A failed transfer is tried for RetryFor only if the storage has answered before, and no Writer waits to report the failure.
 	answered, hasWriter atomic.Bool
 }
@@ -73,7 +75,7 @@ func IsLocation(name string) bool {
 // Open returns the archive in a directory or at s3://bucket/prefix, without calling the storage. key may be nil if no part
 // is to be read or written.
 func Open(location string, s3 S3, key *kek.Key) (a *Archive, err error) {
-	a = &Archive{location: strings.TrimRight(location, "/"), key: key, calls: make(chan struct{}, CallsMax), timeout: CallTimeout}
+	a = &Archive{location: strings.TrimRight(location, "/"), key: key, calls: make(chan struct{}, CallsMax), timeout: CallTimeout, watch: WatchFor}
 	scheme, rest, remote := strings.Cut(location, "://")
 	switch {
 	case remote && strings.EqualFold(scheme, "s3"):

@@ -147,6 +147,7 @@ func (b *bank) start(t *testing.T, a *Archive, leads bool, adjust ...func(*Confi
 	config := Config{
 		Node: c, Feed: b, DataDir: b.dir, Program: "test", SnapshotEvery: 6 * time.Hour, Keep: 72 * time.Hour, KeepEvents: 720 * time.Hour,
 		SealedUnder: func(context.Context) ([]string, error) { return nil, nil }, Logger: quiet,
+		CheckTakenOver: func(context.Context) error { return nil },
 	}
 	for _, f := range adjust {
 		f(&config)

@@ -7,7 +7,7 @@
 //	GENERATION/log/HOUR-KEY/FIRST-LAST-TIME       committed entries; TIME is the journal's after the last one
 //	GENERATION/events/HOUR-KEY/FIRST-LAST-TIME    lines of the feed of events; empty if these entries have none
 //	GENERATION/*/HOUR-KEY/merged                  marks an hour that has several parts even when merged
-//	restores/GENERATION-MAC                       empty; proves to older generations that this one has started
+//	restores/GENERATION-MAC                       empty; proves to older generations that this one has taken over
 //
 // GENERATION is the time of the latest restore and the journal's random id, so no two histories share a name. Within a
 // generation, committed entries are the same at every leader. Parts may therefore overlap, and writers need no lock and no
@@ -15,6 +15,8 @@
 //
 // No name is written twice, except for the head of version 0.3.0 while a coordinator has that version. The parts of a closed hour
 // are merged into parts of the same format. A part is removed only when it is too old, or when one in its folder contains it.
+//
+// Lists may be late, but a file must be readable by its name as soon as it is written.
 //
 // The Writer follows the log from its own goroutines. Nothing in the cluster ever waits for it.
 package archive

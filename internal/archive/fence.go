@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,8 +25,8 @@ const (
 	// It is outside the generations, because operators delete those that have ended.
 	restoresName = "restores"
 	macBytes     = 16
-	// proofWait replaces the deadline of a check once the head names an entry that the leader lacks. No healthy bank gets
-	// there, and the proof needs the list of an hour's parts, of which a busy bank has 7,200.
+	// proofWait replaces the deadline of a check once the archive has answered, and the leader lacks the head's entry or its own
+	// record. The proof may need two times WatchFor, and the list of an hour's parts, of which a busy bank has 7,200.
 	proofWait = 20 * time.Second
 )
 
@@ -36,16 +37,25 @@ type Leader interface {
 	Barrier(timeout time.Duration) (term uint64, err error)
 	Keys() []journal.Key
 	Epoch() uint16
+	GrantedSinceRestore() bool
 }
 
 // GenerationName returns the name of a node's generation. A follower that has not caught up may still be in an earlier one.
 func GenerationName(at cluster.LogPosition) string { return generationAt(at).String() }
 
-// recordNames returns the names of a generation's record, one for each key: an old node may have only one of them.
+// macs authenticates a text under each key: an old node may have only one of them.
+func (a *Archive) macs(text string) (macs []string) {
+	all, _ := a.key.DeriveAll(text, macBytes) // fails only for a wrong length
+	for _, mac := range all {
+		macs = append(macs, hex.EncodeToString(mac))
+	}
+	return macs
+}
+
+// recordNames returns the names of a generation's record.
 func (a *Archive) recordNames(g generation) (names []string) {
-	macs, _ := a.key.DeriveAll("netbank archive restore "+g.String(), macBytes) // fails only for a wrong length
-	for _, mac := range macs {
-		names = append(names, fmt.Sprintf("%s-%x", g, mac))
+	for _, mac := range a.macs("netbank archive restore " + g.String()) {
+		names = append(names, g.String()+"-"+mac)
 	}
 	return names
 }
@@ -67,8 +77,8 @@ func (a *Archive) checkRestores(ctx context.Context, own generation) (records []
 	return records, err
 }
 
-// CheckLeader looks for every kind of proof. If the leader's own generation began with a restore, it records that.
-func (a *Archive) CheckLeader(ctx context.Context, l Leader) error {
+// CheckLeader looks for every kind of proof. If the leader's own generation began with a restore, it takes the archive over.
+func (a *Archive) CheckLeader(ctx context.Context, l Leader, t Takeover) error {
 	own := generationAt(l.LogPosition())
 	records, err := a.checkRestores(ctx, own)
 	if err != nil {
@@ -81,24 +91,22 @@ func (a *Archive) CheckLeader(ctx context.Context, l Leader) error {
 			return a.checkFounding(ctx, l, all)
 		}
 		err = a.checkLog(ctx, l, own)
-	case err == nil && lacks(l, h.Index, h.Sum): // a head is quick to read, but is not authenticated
-		if _, bounded := ctx.Deadline(); bounded {
-			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), proofWait)
-			defer cancel()
-		}
-		err = a.checkLog(ctx, l, own)
+	case err == nil && lacks(l, h.Index, h.Sum): // a head is quick to read, but its sum is not authenticated
+		longer, cancel := withProofWait(ctx)
+		defer cancel()
+		err = a.checkLog(longer, l, own)
 	}
-	drill := l.Epoch() >= journal.ReferenceRanges*journal.EpochsPerRange // version 0.3.0 gave drills no other mark
-	if err != nil || own.began == 0 || own.journal == 0 || drill {
+	if err != nil || !needsRecord(l.LogPosition(), l.Epoch()) {
 		return err
 	}
-	for _, name := range a.recordNames(own) {
-		if !slices.Contains(records, name) {
-			err = errors.Join(err, a.put(ctx, restoresName+"/"+name, nil))
-		}
+	return a.takeOver(ctx, l, t, records)
+}
+
+func withProofWait(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, bounded := ctx.Deadline(); bounded {
+		return context.WithTimeout(context.WithoutCancel(ctx), proofWait)
 	}
-	return err
+	return context.WithCancel(ctx)
 }
 
 // lacks reports whether a leader's log ends before an entry, or has another in its place. A sum of 0 matches any entry.
@@ -170,10 +178,16 @@ func (a *Archive) authentic(ctx context.Context, s snapshot) bool {
 	if !slices.Contains(a.key.IDs(), s.keys[0]) {
 		return false
 	}
-	front, err := a.get(ctx, s.name(), int64(lineBytes+sealedKeyBytes))
+	opens, _ := a.opens(ctx, s.name())
+	return opens
+}
+
+// opens is authentic for any encrypted file. The error is the storage's.
+func (a *Archive) opens(ctx context.Context, name string) (bool, error) {
+	front, err := a.get(ctx, name, int64(lineBytes+sealedKeyBytes))
 	if err != nil || len(front) < lineBytes {
-		return false
+		return false, err
 	}
-	_, err = a.key.Open(string(front[:lineBytes])+s.name(), front[lineBytes:])
-	return err == nil
+	_, err = a.key.Open(string(front[:lineBytes])+name, front[lineBytes:])
+	return err == nil, nil
 }

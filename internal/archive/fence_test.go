@@ -20,10 +20,12 @@ type elected struct {
 	keys    []journal.Key
 	epoch   uint16
 	deposed bool // it has not noticed yet
+	Takeover
 }
 
-func (e elected) Keys() []journal.Key { return e.keys }
-func (e elected) Epoch() uint16       { return e.epoch }
+func (e elected) Keys() []journal.Key       { return e.keys }
+func (e elected) GrantedSinceRestore() bool { return false }
+func (e elected) Epoch() uint16             { return e.epoch }
 
 func (e elected) Barrier(timeout time.Duration) (uint64, error) {
 	if e.deposed {
@@ -35,7 +37,10 @@ func (e elected) Barrier(timeout time.Duration) (uint64, error) {
 // finds wants a proof with a text, or none if that is empty.
 func (e elected) finds(t *testing.T, a *Archive, text string) {
 	t.Helper()
-	err := a.CheckLeader(t.Context(), e)
+	if a.watch == WatchFor {
+		a.watch = time.Millisecond
+	}
+	err := a.CheckLeader(t.Context(), e, e.Takeover)
 	if proof := errors.Is(err, ErrSuperseded); proof != (text != "") || proof && !strings.Contains(err.Error(), text) {
 		t.Fatalf("the check says %v, want the proof %q", err, text)
 	}
@@ -127,7 +132,7 @@ func TestFence_OnlyAConfirmedLeaderLacksAuthenticEntries(t *testing.T) {
 	defer end()
 	slow := must(Open(a.location, S3{}, testKey()))
 	slow.store = slowLog{slow.store, end}
-	wantError(t, slow.CheckLeader(wait, elected{bank: older}), "an older copy")
+	wantError(t, slow.CheckLeader(wait, elected{bank: older}, Takeover{}), "an older copy")
 }
 
 // slowLog uses up a wait when the log is listed.

@@ -25,6 +25,7 @@ type head struct {
 	Reach journal.Millis `json:"reachMs,omitempty"` // a restore has all that was committed until then, which is later than Stamp in an idle bank
 	At    journal.Millis `json:"atMs"`              // when it was written
 	Keys  []string       `json:"keys,omitempty"`    // presentKeys at that time
+	MACs  []string       `json:"macs,omitempty"`    // headMACs
 }
 
 const (
@@ -50,6 +51,11 @@ func (h head) name() string { return fmt.Sprintf("%016x-%016x", ^h.Index, ^uint6
 
 func (g generation) headFile(h head) string { return g.file(headsName + "/" + h.name()) }
 
+// headMACs prove that a holder of the key has written a head of this name, and so was running at its time.
+func (a *Archive) headMACs(g generation, h head) []string {
+	return a.macs("netbank archive head " + g.headFile(h))
+}
+
 // heads lists heads, newest first, with what their names tell.
 func (a *Archive) heads(ctx context.Context, g generation, only listRange) (all []head, err error) {
 	objects, err := a.objects(ctx, g.file(headsName), only)
@@ -66,6 +72,7 @@ func (a *Archive) heads(ctx context.Context, g generation, only listRange) (all 
 // putHead writes a head. With legacy, it also replaces that of version 0.3.0, if there is one and the storage allows it.
 // Otherwise coordinators of that version would report that the archive is not written.
 func (a *Archive) putHead(ctx context.Context, g generation, h head, legacy bool) error {
+	h.MACs = a.headMACs(g, h)
 	text, err := json.Marshal(h)
 	if err != nil {
 		return err

@@ -103,8 +103,12 @@ func (s snapshot) name() string {
 }
 
 // snapshots lists the snapshots of a generation, oldest first.
-func (a *Archive) snapshots(ctx context.Context, g generation) (all []snapshot, err error) {
+func (a *Archive) snapshots(ctx context.Context, g generation) ([]snapshot, error) {
 	objects, err := a.objects(ctx, g.file(snapshotsName), listRange{})
+	return snapshotsAmong(objects, g), err
+}
+
+func snapshotsAmong(objects []object, g generation) (all []snapshot) {
 	for _, o := range objects {
 		s, keys := snapshot{generation: g, bytes: o.bytes}, ""
 		_, err := fmt.Sscanf(o.name, "%d-%d-%d-%s", &s.index, &s.from, &s.to, &keys)
@@ -113,7 +117,7 @@ func (a *Archive) snapshots(ctx context.Context, g generation) (all []snapshot, 
 		}
 	}
 	slices.SortFunc(all, func(a, b snapshot) int { return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.to, b.to)) })
-	return all, err
+	return all
 }
 
 func areKeyIDs(ids ...string) bool {

@@ -276,7 +276,8 @@ func (a *Archive) choose(ctx context.Context, name string, until journal.Millis)
 }
 
 func (a *Archive) empty() error {
-	return fmt.Errorf("there is no archive at %s; check the name, and that its storage is mounted", a)
+	return fmt.Errorf("there is no archive at %s; check the name, and that its storage is mounted. "+
+		"If objects were deleted from a bucket with versions, see docs/backup.md#with-object-lock", a)
 }
 
 // lastWritten returns when a generation's cluster last wrote to it.

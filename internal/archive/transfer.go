@@ -121,7 +121,7 @@ func (w *watched) Read(p []byte) (int, error) {
 // or from an attempt whose answer was lost, is as good.
 func (a *Archive) create(ctx context.Context, name string, size int64, write func(ctx context.Context, progress func()) error) error {
 	limit := min(a.timeout*time.Duration(1+size/bufferedBytes), UploadTimeoutMax)
-	return a.do(ctx, name, limit, func(ctx context.Context, progress func()) error {
+	err := a.do(ctx, name, limit, func(ctx context.Context, progress func()) error {
 		if err := a.store.stat(ctx, name); !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -131,6 +131,14 @@ func (a *Archive) create(ctx context.Context, name string, size int64, write fun
 		}
 		return nil
 	})
+	if err == nil {
+		a.recent.add(object{name, size})
+	}
+	return err
+}
+
+func (a *Archive) stat(ctx context.Context, name string) error {
+	return a.do(ctx, name, a.timeout, func(ctx context.Context, _ func()) error { return a.store.stat(ctx, name) })
 }
 
 // put creates a small file.
@@ -187,7 +195,8 @@ func (a *Archive) get(ctx context.Context, name string, bytesMax int64) ([]byte,
 	return io.ReadAll(io.LimitReader(&download{ctx: ctx, archive: a, name: name, chunkBytes: bytesMax + 1}, bytesMax))
 }
 
-func (a *Archive) objects(ctx context.Context, folder string, only listRange) ([]object, error) {
+// listed returns the storage's own list, which may lack new names.
+func (a *Archive) listed(ctx context.Context, folder string, only listRange) ([]object, error) {
 	return transfer(ctx, a, folder, a.timeout, func(ctx context.Context, progress func()) ([]object, error) {
 		return a.store.list(ctx, folder, only, progress)
 	})
@@ -210,6 +219,7 @@ func (a *Archive) remove(ctx context.Context, names ...string) error {
 			if err := running.Err(); err != nil {
 				return err
 			}
+			a.recent.forget(name)
 			return a.do(running, name, a.timeout, func(ctx context.Context, _ func()) error { return a.store.remove(ctx, name) })
 		})
 	}

@@ -57,7 +57,11 @@ func (t *term) upkeep(ctx context.Context) {
 		}
 		var needed, writable bool
 		t.locked(func() { needed, writable = t.needs != 0, t.failures[taskLog] == nil })
-		if !needed && !t.snapshotDue(newest) || !writable || time.Now().Before(nextSnapshot) {
+		if !needed && !t.snapshotDue(newest) {
+			t.report(ctx, taskSnapshot, nil) // an earlier term may have failed
+			return true
+		}
+		if !writable || time.Now().Before(nextSnapshot) {
 			return true
 		}
 		s, err := t.putSnapshot(ctx)

@@ -60,7 +60,9 @@ type Config struct {
 	SnapshotChange int
 	// SealedUnder returns the keys under which the secrets in the journal are sealed.
 	SealedUnder func(context.Context) ([]string, error)
-	Logger      *slog.Logger
+	// CheckTakenOver is Archive.CheckTakenOver for the node.
+	CheckTakenOver func(context.Context) error
+	Logger         *slog.Logger
 }
 
 // Status is what a coordinator knows of the archive.
@@ -71,6 +73,8 @@ type Status struct {
 	Lag        time.Duration // since then, or since this node leads; 0 unless it does
 	// Err is why the leader cannot do its work, or why another coordinator does not see it.
 	Err error
+	// Unrestorable is why no snapshot has been found that a restore could begin with, if that lasts.
+	Unrestorable error
 	// Keys are the key-encryption keys that parts of the archive need; nil: not known yet.
 	Keys []string
 	// Ended are the folders of other generations that need an old key. Pruning never removes all of them.
@@ -100,16 +104,17 @@ type Writer struct {
 	location uint64        // journal.ArchiveNote.Location
 	every    time.Duration // PartEvery, except in tests
 
-	mu          sync.Mutex
-	leadsSince  journal.Millis // 0: it does not lead
-	generation  generation
-	reach       journal.Millis
-	needs       uint64 // see head
-	keys, ended []string
-	keysUnder   string // the key that sealed when they were listed
-	sharesDisk  bool
-	failures    [tasks]error
-	logged      [tasks]time.Time
+	mu           sync.Mutex
+	leadsSince   journal.Millis // 0: it does not lead
+	generation   generation
+	reach        journal.Millis
+	needs        uint64 // see head
+	keys, ended  []string
+	keysUnder    string // the key that sealed when they were listed
+	sharesDisk   bool
+	unrestorable error
+	failures     [tasks]error
+	logged       [tasks]time.Time
 }
 
 // NewWriter returns the writer of a coordinator.
@@ -123,7 +128,7 @@ func NewWriter(a *Archive, c Config) *Writer {
 func (w *Writer) Status() Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := Status{Leading: w.leadsSince != 0, Err: cmp.Or(w.failures[:]...), SharesDisk: w.sharesDisk}
+	s := Status{Leading: w.leadsSince != 0, Err: cmp.Or(w.failures[:]...), Unrestorable: w.unrestorable, SharesDisk: w.sharesDisk}
 	if w.generation.journal != 0 {
 		s.Generation = w.generation.String()
 	}
@@ -181,6 +186,9 @@ func repeat(ctx context.Context, period time.Duration, f func() bool) {
 
 // Run works until ctx is done. The node must stay open until then.
 func (w *Writer) Run(ctx context.Context) {
+	var probing sync.WaitGroup
+	defer probing.Wait()
+	probing.Go(func() { w.probe(ctx) })
 	var looked time.Time
 	var unseen error
 	repeat(ctx, w.every/5, func() bool {
@@ -228,19 +236,27 @@ func (w *Writer) prepare(ctx context.Context, create bool) error {
 	return err
 }
 
-// term is the work of a Writer from when its node leads until it does not.
+// term is the work of a Writer from when its node leads until it does not, or until the storage is swapped.
 type term struct {
 	*Writer
 	generation generation
-	head       head          // as last written, or about to be; owned by lead
+	head       head          // as last written, or about to be; owned by runTerm
 	written    []head        // the last two heads that were seen in the storage or written to it
 	resurvey   chan struct{} // asks upkeep for a survey
-	body       []byte        // of the last part of the log, kept for its memory; owned by lead
+	body       []byte        // of the last part of the log, kept for its memory; owned by runTerm
 }
 
+// lead keeps failures and the lag from one term to the next, or a writer that always begins again would seem well.
 func (w *Writer) lead(ctx context.Context) {
 	w.locked(func() { w.leadsSince, w.failures = max(w.Node.Now(), 1), [tasks]error{} })
 	defer w.locked(func() { w.leadsSince, w.keysUnder, w.failures = 0, "", [tasks]error{} })
+	repeat(ctx, w.every, func() bool {
+		w.runTerm(ctx)
+		return w.Node.Leading()
+	})
+}
+
+func (w *Writer) runTerm(ctx context.Context) {
 	var t *term
 	var background sync.WaitGroup
 	defer background.Wait()
@@ -254,12 +270,15 @@ func (w *Writer) lead(ctx context.Context) {
 		var err error
 		if t != nil {
 			if err = t.checkHead(ctx); errors.Is(err, errSwapped) {
-				well = false
-				return false // Run begins a new term
+				well = w.report(ctx, taskLog, err)
+				return false // lead begins a new term
 			}
 		}
 		if err == nil && !well {
 			err = w.claim(ctx)
+		}
+		if err == nil && !well {
+			err = w.CheckTakenOver(ctx)
 		}
 		if errors.Is(err, errForeign) {
 			w.locked(func() { w.reach = 0 })

@@ -72,14 +72,14 @@ func TestAnEmptyJournalStopsAtTheBanksArchive(t *testing.T) {
 	})
 }
 
-func TestARestoreByMistakeStopsTheBank_AndBothWaysBackWork(t *testing.T) {
+func TestATakeoverByMistakeStopsTheBank_AndBothWaysBackWork(t *testing.T) {
 	archive := t.TempDir()
 	Run(t, func(b *Bank) {
 		mistake := func() (dir string) {
 			time.Sleep(2 * time.Second)
 			dir = filepath.Join(t.TempDir(), "mistake")
 			b.Command(0, "restore", "--from", b.Backup(), "--data-dir", dir, "--yes")
-			b.StartOld(dir, func(*Bank) { b.wantExit(b.Node, exit.CodeDirectory, "was restored at") })
+			b.runBeside(b.copyOf(dir), func(*Bank) { b.wantExit(b.Node, exit.CodeDirectory, "was restored at") }, b.wantRefused(b.copyOf(dir)))
 			return dir
 		}
 		mistake()

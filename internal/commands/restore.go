@@ -16,6 +16,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/cluster/replica"
+	"netbank/internal/agent/archiving"
 	"netbank/internal/agent/config"
 	"netbank/internal/agent/keys"
 	"netbank/internal/archive"
@@ -45,6 +46,8 @@ type restore struct {
 	heldSince journal.Millis // the start of the gap of an earlier restore whose hold has not ended; 0: none
 	ofDrill   bool           // the source has the mark of a drill, which only a replay shows
 	events    string         // a temporary directory with the events of the replay
+
+	lastWrites archive.LastWrites // nil: a backup, a drill or a dry run
 }
 
 const drillWarning = `THIS IS A DRILL.
@@ -93,6 +96,9 @@ func (r *restore) Run(t *terminal) error {
 		return err
 	}
 	defer backup.Close()
+	if err := r.refusePacked(backup); err != nil {
+		return err
+	}
 	checkRoot, err := r.checkKey(backup)
 	if err != nil {
 		return err
@@ -112,6 +118,9 @@ func (r *restore) Run(t *terminal) error {
 	restored, err := replica.Restore(cfg)
 	if err == nil && r.Drill && !r.DryRun {
 		err = config.MarkDrill(r.DataDir)
+	}
+	if err == nil && r.lastWrites != nil {
+		err = archiving.KeepLastWrites(r.DataDir, r.lastWrites)
 	}
 	if err != nil {
 		return withExitCode(err)
@@ -142,7 +151,7 @@ func (r *restore) Run(t *terminal) error {
 		t.say("  2. repeat the blocks, locks and revocations made since %s, such as `netbank mandates revoke ID --reason restored`",
 			clock(since))
 		t.say("  3. run `netbank hold show`: it says which of the core's files to reconcile, and what else keeps the hold")
-		t.say("if you do not use this directory, delete it: whenever its node starts, the running bank stops")
+		t.say("if the old bank writes to its archive from now on, this node refuses to start; for a test, restore with --drill instead")
 	})
 }
 

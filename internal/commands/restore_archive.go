@@ -63,7 +63,9 @@ func (r *restore) replayArchive(to io.Writer) error {
 		err = p.Missing // before the long work
 	}
 	if err == nil && !r.DryRun && !r.Drill {
-		err = refuseRunning(ctx, p)
+		if err = refuseRunning(ctx, p); err == nil {
+			r.lastWrites, err = p.LastWrites(ctx)
+		}
 	}
 	if err != nil {
 		return usage("%w. Nothing was written", err)

@@ -105,6 +105,7 @@ var table = []Row{
 	// The archive.
 	row("archive-failing", Warning, Node, "node.archive.failing", "node.archive.unseen"),
 	row("archive-behind", Warning, Node, "node.archive.behind", "node.archive.nothing"),
+	row("archive-unrestorable", Warning, Node, "node.archive.unrestorable"),
 	row("archive-key-missing", Warning, Node, "node.archive.key-missing"),
 	row("archive-on-same-disk", Note, Node, "node.archive.same-disk"),
 

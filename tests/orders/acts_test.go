@@ -102,6 +102,7 @@ var disasterActs = map[string]func(*bank){
 	"reconcile:whole":     (*bank).reconcile,
 	"old-disk":            (*bank).startOldDisk,
 	"drill":               (*bank).drill,
+	"copy":                (*bank).startCopy,
 }
 
 // clockActs befall all sequences of a bank. They come last, because the journal's time stays ahead, which ends locks early.
@@ -123,7 +124,7 @@ func withDisaster(steps []string, number int) []string {
 	at := random.IntN(len(steps) - heldStepsMax)
 	steps = slices.Insert(steps, at+random.IntN(heldStepsMax), "reconcile:truncated", "reconcile:whole")
 	steps = slices.Insert(steps, at, restores[number%5])
-	for _, step := range []string{"old-disk", "drill"} {
+	for _, step := range []string{"old-disk", "drill", "copy"} {
 		steps = slices.Insert(steps, random.IntN(len(steps)+1), step)
 	}
 	return steps

@@ -163,6 +163,20 @@ func (b *bank) startOldDisk() {
 	})
 }
 
+// startCopy restores a backup without --drill, and starts it beside the living bank.
+func (b *bank) startCopy() {
+	backup := b.Backup()
+	b.debitAtBoth(func(use func(*banktest.Bank)) {
+		dir := b.T.TempDir()
+		b.Command(0, "restore", "--from", backup, "--data-dir", dir, "--yes")
+		refused := b.StartOld(dir, use)
+		time.Sleep(archiveLag)
+		if !refused || b.Node.Ended() {
+			b.T.Fatalf("the copy has served, or has stopped the bank\n%s", b.Node.Tail())
+		}
+	})
+}
+
 func (b *bank) drill() {
 	backup := b.Backup()
 	b.debitAtBoth(func(use func(*banktest.Bank)) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -29,12 +30,15 @@ func newTwoBanks(t banktest.Machine) *twoBanks {
 	b.open(b.addFounders("--archive", b.archive)...)
 	b.works("worker")
 	b.old, b.mandate = b.nodes, b.link(1000_00)
-	linked := time.Now()
+	b.awaitArchived(time.Now())
+	return b
+}
+
+func (b *twoBanks) awaitArchived(at time.Time) {
 	b.Await("the archive", func() bool {
 		var s ops.Status
-		return b.call(b.old[0], "GET", "/api/v1/status", nil, &s) == nil && s.Archive != nil && s.Archive.Reaches.After(linked.Add(fencing.FenceEvery))
+		return b.call(b.old[0], "GET", "/api/v1/status", nil, &s) == nil && s.Archive != nil && s.Archive.Reaches.After(at.Add(fencing.FenceEvery))
 	})
-	return b
 }
 
 func (b *twoBanks) killOld() {
@@ -44,12 +48,29 @@ func (b *twoBanks) killOld() {
 }
 
 // restoreBeside starts three other coordinators, and ends their hold.
-func (b *twoBanks) restoreBeside(from string) *testNode {
+func (b *twoBanks) restoreBeside(from string) *testNode { return b.openRestored(b.restoreFirst(from)) }
+
+func (b *twoBanks) restoreFirst(from string) *testNode {
 	b.lock.Lock()
 	b.nodes = nil
 	b.lock.Unlock()
 	first := b.add("restored", b.T.Addrs(4), "--archive", b.archive)
 	b.Command(0, "restore", "--from", from, "--data-dir", first.Dir, "--kek-file", b.Demo.Path("kek"), "--yes")
+	return first
+}
+
+// wantRefused starts a restored node, and returns the flag that it offers.
+func (b *twoBanks) wantRefused(n *testNode) string {
+	b.launch(n)
+	code := n.Exit(b.T, time.Minute)
+	flag := regexp.MustCompile(`--archive-take-over=[\w-]+`).FindString(n.Tail())
+	if code != exit.CodeDirectory || flag == "" {
+		b.T.Fatalf("the restored node ends with %d\n%s", code, n.Tail())
+	}
+	return flag
+}
+
+func (b *twoBanks) openRestored(first *testNode) *testNode {
 	b.launch(first)
 	b.awaitReady(first)
 	for _, name := range []string{"second", "third"} { // they begin with a snapshot of the old generation
@@ -139,8 +160,28 @@ func TestAtMostOneDebit_OldClusterLearnsItsGenerationFromTheJournal(t *testing.T
 func TestAtMostOneDebit_OldClusterStillRunsAtTheRestore(t *testing.T) {
 	inProcess(t, func(t banktest.Machine) {
 		b := newTwoBanks(t)
-		b.sendToBoth(b.restoreBeside(b.Backup()))
+		first := b.restoreFirst(b.Backup())
+		first.args = append(first.args, b.wantRefused(first))
+		b.awaitReady(b.old...)
+		must(t, os.Remove(filepath.Join(first.Dir, "superseded")))
+		b.sendToBoth(b.openRestored(first))
 		b.wantStopped(3)
+	})
+}
+
+func TestARestoredNodeGivesWayToTheOldMajorityThatHasReturned(t *testing.T) {
+	inProcess(t, func(t banktest.Machine) {
+		b := newTwoBanks(t)
+		b.killOld()
+		first := b.restoreFirst(b.archive)
+		for _, n := range b.old[:2] {
+			b.launch(n)
+		}
+		b.awaitReady(b.old[:2]...)
+		b.awaitArchived(time.Now())
+		b.wantRefused(first)
+		b.awaitArchived(time.Now())
+		b.Command(0, "archive", "verify", b.archive, "--kek-file", b.Demo.Path("kek"))
 	})
 }
 

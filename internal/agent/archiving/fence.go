@@ -2,6 +2,7 @@ package archiving
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -36,23 +37,35 @@ const (
 	supersededName = "superseded"
 	// generationName has the node's generation, which its journal tells only once there is a quorum.
 	generationName = "generation"
+	// lastWritesName has archive.Takeover.AtRestore.
+	lastWritesName = "archive-at-restore"
 )
+
+// KeepLastWrites tells the node of a restored directory what the restore has seen in the archive.
+func KeepLastWrites(dataDir string, seen archive.LastWrites) error {
+	text, err := json.Marshal(seen)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dataDir, lastWritesName), text, 0o644) // root may restore for another user
+}
 
 // Fence stops a node whose journal is not the bank's newest.
 type Fence struct {
-	archive *archive.Archive // nil: there is none, or this is a worker
-	config  *config.Config
-	logger  *slog.Logger
-	stop    func()      // ends the node, and its connections to the core and the gateway
-	started atomic.Bool // FenceStartWait is not needed any more, or has been used up
-	once    sync.Once
-	err     atomic.Pointer[exit.Error] // with which the node ends; nil: the node was not stopped
+	archive  *archive.Archive // nil: there is none, or this is a worker
+	takeover archive.Takeover
+	config   *config.Config
+	logger   *slog.Logger
+	stop     func()      // ends the node, and its connections to the core and the gateway
+	started  atomic.Bool // FenceStartWait is not needed any more, or has been used up
+	once     sync.Once
+	err      atomic.Pointer[exit.Error] // with which the node ends; nil: the node was not stopped
 }
 
 // supersededError has an exit code after which systemd does not restart the node.
 func supersededError(c *config.Config, proof string) *exit.Error {
 	return &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("%s. The node does not start while %s exists; if this journal must be the bank, "+
-		"see docs/backup.md#if-the-restore-was-the-mistake", proof, filepath.Join(c.DataDir, supersededName))}
+		"see docs/backup.md#fencing-a-journal-that-is-not-the-newest", proof, filepath.Join(c.DataDir, supersededName))}
 }
 
 // CheckSuperseded returns the proof that an earlier start has read.
@@ -68,7 +81,10 @@ func OpenFence(c *config.Config, key *kek.Key, logger *slog.Logger, stop func())
 	if err := CheckSuperseded(c); err != nil {
 		return nil, err
 	}
-	f := &Fence{config: c, logger: logger, stop: stop}
+	f := &Fence{config: c, logger: logger, stop: stop, takeover: archive.Takeover{Ordered: c.ArchiveTakeOver}}
+	if text, err := os.ReadFile(filepath.Join(c.DataDir, lastWritesName)); err == nil {
+		_ = json.Unmarshal(text, &f.takeover.AtRestore) // without it, the node decides as after a restore from a backup
+	}
 	if f.archive, err = c.LocateArchive(key); err != nil {
 		return nil, err
 	}
@@ -116,7 +132,7 @@ func (f *Fence) BeforeLeading(node *cluster.Node) {
 	if err := CheckDrill(f.config, node); err != nil {
 		f.halt(node, err)
 	} else if f.archive != nil {
-		if proof := f.awaitProof(func(ctx context.Context) error { return f.archive.CheckLeader(ctx, node) }); proof != nil {
+		if proof := f.awaitProof(func(ctx context.Context) error { return f.archive.CheckLeader(ctx, node, f.takeover) }); proof != nil {
 			f.halt(node, f.keepProof(proof))
 		}
 	}
@@ -133,9 +149,17 @@ func (f *Fence) Run(ctx context.Context, node *cluster.Node) {
 		}
 		var err error
 		if node.Leading() {
-			err = f.archive.CheckLeader(ctx, node)
+			err = f.archive.CheckLeader(ctx, node, f.takeover)
 		} else {
 			err = f.archive.CheckGeneration(ctx, name)
+		}
+		if errors.Is(err, archive.ErrOldBankWrites) {
+			node.Resign()
+			_, _ = node.Barrier(time.Second) // a first grant may be under way
+			if node.GrantedSinceRestore() {
+				f.halt(node, &exit.Error{Code: exit.CodeFatal, Err: errors.New("the restored bank has just granted a payment, so it does not give way; start it again")})
+				return
+			}
 		}
 		if errors.Is(err, archive.ErrSuperseded) { // the writer reports failures of the storage
 			f.halt(node, f.keepProof(err))

@@ -1,6 +1,7 @@
 package archiving
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -45,6 +46,7 @@ func OpenWriter(fence *Fence, own *cluster.Node, events *feed.Feed, key *kek.Key
 		Node: node, Feed: events, DataDir: c.DataDir, Program: c.Version,
 		SnapshotEvery: c.ArchiveSnapshotEvery, SnapshotChange: c.ArchiveSnapshotChange, Keep: c.ArchiveKeep, KeepEvents: c.ArchiveEventsKeep,
 		SealedUnder: sealedUnder, Logger: fence.logger,
+		CheckTakenOver: func(ctx context.Context) error { return fence.archive.CheckTakenOver(ctx, own) },
 	})
 	lag := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "netbank_archive_lag_seconds", Help: "How much a restore from the archive would lack now. 0 unless this node leads.",
@@ -70,8 +72,8 @@ func (w *Writer) Status() *ops.ArchiveStatus {
 	}
 	s := w.archive.Status()
 	out := &ops.ArchiveStatus{Location: w.place, Generation: s.Generation, Reaches: s.Reaches, LagMillis: s.Lag.Milliseconds(), Keys: s.Keys}
-	if s.Err != nil {
-		out.Problem = s.Err.Error()
+	if err := cmp.Or(s.Err, s.Unrestorable); err != nil {
+		out.Problem = err.Error()
 	}
 	return out
 }
@@ -94,6 +96,9 @@ func (w *Writer) Conditions() (all []health.Condition) {
 		all = append(all, health.New("node.archive.nothing"))
 	default:
 		all = append(all, health.New("node.archive.behind", "time", s.Reaches))
+	}
+	if s.Unrestorable != nil && s.Leading {
+		all = append(all, health.New("node.archive.unrestorable", "error", phrase.Quote(s.Unrestorable)))
 	}
 	if lost := without(s.Keys, w.key.IDs()); len(lost) > 0 {
 		all = append(all, health.New("node.archive.key-missing", "keys", strings.Join(lost, ", ")))

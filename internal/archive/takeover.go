@@ -1,0 +1,163 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"time"
+
+	"netbank/cluster"
+	"netbank/cluster/journal"
+)
+
+// A restored bank takes the archive over by writing its record, which stops all older generations. It does so unless one of
+// them has written since the restore, and it writes nothing else before.
+
+// ErrOldBankWrites is the ErrSuperseded of a restored journal that has not taken the archive over.
+var ErrOldBankWrites = fmt.Errorf("%w: the old bank has written to the archive since this restore", ErrSuperseded)
+
+var errNotTakenOver = errors.New("the restored bank has not taken the archive over yet; check that its storage can be read and written")
+
+// clockSlack is by how many milliseconds two right clocks may differ.
+const clockSlack journal.Millis = 1000
+
+// LastWrites has the time of each generation's newest authentic write, by that generation's clock. The key is its folder's path.
+type LastWrites map[string]journal.Millis
+
+// Takeover is what a restored node knows apart from its journal.
+type Takeover struct {
+	AtRestore LastWrites // what the restore has seen; nil: it has read no archive
+	Ordered   string     // the generation that an operator has told to take the archive over
+}
+
+// LastWrites returns those of the plan's journal.
+func (p *Plan) LastWrites(ctx context.Context) (LastWrites, error) {
+	return p.archive.lastWrites(ctx, generation{never, p.base.generation.journal})
+}
+
+// lastWrites returns those of the generations before one.
+func (a *Archive) lastWrites(ctx context.Context, own generation) (LastWrites, error) {
+	all, err := a.generations(ctx)
+	writes := make(LastWrites)
+	for _, g := range all {
+		if err == nil && g.journal == own.journal && g.began < own.began {
+			writes[a.path(g.String())], err = a.lastAuthenticWrite(ctx, g)
+		}
+	}
+	return writes, err
+}
+
+// lastAuthenticWrite prefers heads, which an idle bank writes too. Up to version 0.4.0 they have no MAC.
+func (a *Archive) lastAuthenticWrite(ctx context.Context, g generation) (journal.Millis, error) {
+	heads, err := a.heads(ctx, g, listRange{count: headsListed})
+	if err != nil {
+		return 0, err
+	}
+	for _, listed := range heads {
+		h, err := a.readHead(ctx, g.headFile(listed), listed)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrDamaged) {
+			return 0, err
+		}
+		if slices.ContainsFunc(a.headMACs(g, listed), func(mac string) bool { return slices.Contains(h.MACs, mac) }) {
+			return listed.At, nil
+		}
+	}
+	last, err := a.lastPart(ctx, g.file(logName))
+	if err != nil || last.last == 0 {
+		return 0, err
+	}
+	if opens, err := a.opens(ctx, last.name()); !opens {
+		return 0, err
+	}
+	return last.stamp, nil
+}
+
+// needsRecord is true for a restored bank. Version 0.3.0 gave drills no other mark than their epoch.
+func needsRecord(at cluster.LogPosition, epoch uint16) bool {
+	return at.Generation != 0 && at.Journal != 0 && epoch < journal.ReferenceRanges*journal.EpochsPerRange
+}
+
+// CheckTakenOver returns nil if a leader may write its generation. It asks for the record by name, because lists may be late.
+func (a *Archive) CheckTakenOver(ctx context.Context, l Leader) error {
+	at := l.LogPosition()
+	if !needsRecord(at, l.Epoch()) {
+		return nil
+	}
+	for _, name := range a.recordNames(generationAt(at)) {
+		if err := a.stat(ctx, restoresName+"/"+name); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return errNotTakenOver
+}
+
+// takeOver writes those records of a restored leader that are not listed, unless it must give way.
+func (a *Archive) takeOver(ctx context.Context, l Leader, t Takeover, listed []string) error {
+	own := generationAt(l.LogPosition())
+	missing := slices.DeleteFunc(a.recordNames(own), func(name string) bool { return slices.Contains(listed, name) })
+	if len(missing) == 0 {
+		return nil
+	}
+	err := a.CheckTakenOver(ctx, l)
+	if errors.Is(err, errNotTakenOver) {
+		var cancel context.CancelFunc
+		ctx, cancel = withProofWait(ctx)
+		defer cancel()
+		if t.Ordered == own.String() {
+			err = nil
+		} else if err = a.checkOldBank(ctx, own, t.AtRestore); err != nil && l.GrantedSinceRestore() {
+			err = nil
+		}
+	}
+	for _, name := range missing {
+		if err == nil {
+			err = a.put(ctx, restoresName+"/"+name, nil)
+		}
+	}
+	return err
+}
+
+// checkOldBank returns ErrOldBankWrites if an older generation has been written since the restore. That is exact for those
+// that the restore has seen. For the others it compares clocks, and then watches them, because clocks may differ.
+func (a *Archive) checkOldBank(ctx context.Context, own generation, atRestore LastWrites) error {
+	mounted := func(context.Context, func()) error { return a.store.prepare(false) }
+	if err := a.do(ctx, "", a.timeout, mounted); err != nil {
+		return err
+	}
+	started := journal.MillisOf(time.Now())
+	var before LastWrites
+	for watches := 0; ; watches++ {
+		writes, err := a.lastWrites(ctx, own)
+		if err != nil {
+			return err
+		}
+		quiet := true
+		for folder, at := range writes {
+			seen, exact := atRestore[folder]
+			written := at > seen
+			if !exact {
+				changed := at > before[folder]
+				keepsChanging := changed && watches == 2 // once may be a late list
+				datedSince := own.began+clockSlack < at && at <= started+clockSlack
+				written = keepsChanging || datedSince
+				quiet = quiet && !changed
+			}
+			if written {
+				return fmt.Errorf("%w (%s, at %s), so this node serves nothing. For a test, delete its data directory, and restore with --drill. "+
+					"To replace the old bank, stop all its nodes, and restore again from the archive. To stop it from here, and lose what it has done since, "+
+					"delete the file superseded, and start with --archive-take-over=%s", ErrOldBankWrites, folder, moment(at), own)
+			}
+		}
+		if quiet {
+			return nil
+		}
+		before = writes
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(a.watch):
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package banktest
+
+import (
+	"archive/tar"
+	"archive/zip"
+	"bytes"
+	"compress/gzip"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"netbank/bench/flow"
+	"netbank/internal/exit"
+)
+
+const oldBankWrites = "the old bank has written to the archive since this restore"
+
+func (b *Bank) restoreCopy(from string) string {
+	dir := b.T.TempDir()
+	b.Command(0, "restore", "--from", from, "--data-dir", dir, "--kek-file", b.Demo.Path("kek"), "--yes")
+	return dir
+}
+
+// wantRefused starts a restored node, and returns the flag that it offers.
+func (b *Bank) wantRefused(dir string, flags ...string) string {
+	b.T.Helper()
+	node := b.runBeside(dir, func(*Bank) { b.T.Fatal("the copy serves") }, flags...)
+	b.wantExit(node, exit.CodeDirectory, oldBankWrites)
+	return regexp.MustCompile(`--archive-take-over=[\w-]+`).FindString(node.Tail())
+}
+
+// wantUntouched checks that the bank pays, and that no other generation has written to its archive.
+func (b *Bank) wantUntouched() {
+	b.T.Helper()
+	time.Sleep(3 * time.Second)
+	b.Pay(b.Customer(0), "untouched", flow.ToldSettled)
+	if others, _ := filepath.Glob(filepath.Join(b.Dev.Archive, "[1-9r]*")); others != nil {
+		b.T.Errorf("the archive has %v", others)
+	}
+}
+
+func TestACopyIsRefusedBesideAnIdleBank_AlsoAfterARestart(t *testing.T) {
+	Run(t, func(b *Bank) {
+		time.Sleep(2 * time.Second)
+		backup := b.Backup()
+		time.Sleep(time.Minute)
+		dir := b.restoreCopy(backup)
+		flag := b.wantRefused(dir)
+		b.wantRefused(dir, "--archive", filepath.Join(t.TempDir(), "not", "mounted"))
+		b.wantRefused(b.restoreCopy(backup), flag) // which is another restore's
+		b.wantUntouched()
+	})
+}
+
+func TestARestoredNodeGivesWayToABankThatHasRunMeanwhile_AndTheNextRestoreNeedsNoFlag(t *testing.T) {
+	Run(t, func(b *Bank) {
+		time.Sleep(2 * time.Second)
+		backup := b.Backup()
+		b.Node.Kill()
+		dirs := []string{b.restoreCopy(backup), b.restoreCopy(b.Dev.Archive)}
+		b.Start()
+		time.Sleep(2 * time.Second)
+		b.Node.Kill()
+		for _, dir := range dirs {
+			b.wantRefused(dir)
+		}
+		b.Restore(b.Dev.Archive)
+	})
+}
+
+// startWithoutArchive starts a copy whose archive is away until mount is called, and ends its hold.
+func (b *Bank) startWithoutArchive(use func(restored *Bank, mount func())) {
+	b.Pay(b.Customer(0), "before", flow.ToldSettled)
+	time.Sleep(2 * time.Second)
+	point := filepath.Join(b.T.TempDir(), "mnt")
+	served := false
+	b.runBeside(b.restoreCopy(b.Backup()), func(restored *Bank) {
+		served = true
+		restored.Operate(0, []string{"hold", "release", "--reason=test", "--yes"})
+		use(restored, func() { must(b.T, os.Symlink(filepath.Dir(b.Dev.Archive), point)) })
+	}, "--archive", filepath.Join(point, filepath.Base(b.Dev.Archive)))
+	if !served {
+		b.T.Error("the absent archive has blocked the start")
+	}
+}
+
+func TestACopyThatReachesTheArchiveLaterGivesWay(t *testing.T) {
+	Run(t, func(b *Bank) {
+		b.startWithoutArchive(func(restored *Bank, mount func()) {
+			mount()
+			b.wantExit(restored.Node, exit.CodeDirectory, oldBankWrites)
+		})
+		b.wantUntouched()
+	})
+}
+
+func TestARestoredBankThatHasPaidNeverGivesWay(t *testing.T) {
+	Run(t, func(b *Bank) {
+		b.startWithoutArchive(func(restored *Bank, mount func()) {
+			restored.Pay(restored.Customer(1), "1", flow.ToldSettled)
+			mount()
+			b.wantExit(b.Node, exit.CodeDirectory, "was restored at")
+			time.Sleep(3 * time.Second)
+			restored.Operate(0, []string{"archive", "status"})
+		})
+	})
+}
+
+func TestADamagedSnapshotIsACondition_UntilItIsRemoved(t *testing.T) {
+	Run(t, func(b *Bank) {
+		f := func(value string) {
+			b.T.Helper()
+			time.Sleep(90 * time.Second)
+			want := `netbank_condition{code="archive-unrestorable",severity="warning"} ` + value
+			if !strings.Contains(string(b.Send(http.MethodGet, b.Demo.Operator.URL+"/metrics", "")), want) {
+				b.T.Fatalf("the metrics lack %s", want)
+			}
+		}
+		f("0")
+		snapshots, _ := filepath.Glob(filepath.Join(b.Dev.Archive, "*", "snapshots", "*"))
+		text, err := os.ReadFile(snapshots[0])
+		must(b.T, err)
+		text[len(text)/2] ^= 1
+		must(b.T, os.WriteFile(snapshots[0], text, 0o600))
+		f("1")
+		t.Log(b.Operate(0, []string{"status"}, "[archive-unrestorable]", filepath.Base(snapshots[0])))
+		must(b.T, os.Remove(snapshots[0]))
+		f("0")
+	})
+}
+
+func TestRestore_SaysHowToUnpackABackup(t *testing.T) {
+	Run(t, func(b *Bank) {
+		backup, err := os.ReadFile(b.Backup())
+		must(b.T, err)
+		var packed bytes.Buffer
+		f := func(to io.Writer, packer io.Closer, want string) {
+			b.T.Helper()
+			_, err := to.Write(backup)
+			must(b.T, err)
+			must(b.T, packer.Close())
+			said := b.Command(exit.CodeUsage, "restore", "--from", b.File("packed", packed.String()), "--data-dir", b.T.TempDir(), "--yes")
+			if !strings.Contains(said, want) || strings.Contains(said, "damaged") {
+				b.T.Error(said)
+			}
+			packed.Reset()
+		}
+		gzipped := gzip.NewWriter(&packed)
+		f(gzipped, gzipped, "gzip -dc")
+		tarred := tar.NewWriter(&packed)
+		must(b.T, tarred.WriteHeader(&tar.Header{Name: "netbank.backup", Size: int64(len(backup))}))
+		f(tarred, tarred, "tar -xOf")
+		zipped := zip.NewWriter(&packed)
+		file, err := zipped.Create("netbank.backup")
+		must(b.T, err)
+		f(file, zipped, "unzip -p")
+	})
+}
