@@ -25,6 +25,9 @@ func (c *consoleLab) recoverAndUnlock(t *testing.T) {
 		o.click(`a[href^="/actions/recover"]`)
 		o.sees("#action")
 		o.inspect("action-recover-form")
+		if strings.Contains(o.text(), "the only block") {
+			t.Error("the form offers to end a block without its number")
+		}
 		o.fill("#username", who.Username)
 		o.fill("#phone", "+86 139 0000 5678")
 		o.click(`input[name="authenticator"][value="new"]`)
