@@ -149,7 +149,12 @@ func (m *Machine) Requests(now Millis) (all []Request) {
 		if whole = !p.bad && len(key) == 1+8 && r.Command.UnmarshalVT(p.rest) == nil; !whole {
 			return false
 		}
-		if r.Number, r.Expires = binary.BigEndian.Uint64(key[1:]), r.At+m.limits.WishPending; now < r.Expires {
+		r.Number = binary.BigEndian.Uint64(key[1:])
+		r.Expires = r.At + m.limits.WishPending
+		if r.Command.GetAllowWidening().GetListed() {
+			r.Expires = r.At + wideningLifetime
+		}
+		if now < r.Expires {
 			all = append(all, r)
 		}
 		return true

@@ -173,6 +173,9 @@ func blockNeeds[B interface {
 }
 
 func recoveryNeeds(c *command.RecoverCustomer) versions {
+	if c.GetPhoneOnly() {
+		return knownFrom(VersionSafeguards)
+	}
 	return blockNeeds(&command.BlockCustomer{Number: c.GetUnblockNumber()})
 }
 

@@ -136,7 +136,8 @@ var commandTable = indexByBody(
 	row((*Command).GetRemoveOperator, (*Machine).removeOperator, VersionSecurity, needsNothing, noSubject),
 	row((*Command).GetSetApprovalRule, (*Machine).setApprovalRule, VersionSecurity, approvalRuleNeeds, noSubject),
 	row((*Command).GetDecideRequest, (*Machine).decideRequest, VersionSecurity, decideRequestNeeds, noSubject),
-	row((*Command).GetAllowWidening, (*Machine).allowWidening, VersionDecisions, needsNothing, noSubject),
+	row((*Command).GetAllowWidening, (*Machine).allowWidening, VersionDecisions, allowWideningNeeds, noSubject),
+	row((*Command).GetListWidenings, (*Machine).listWidenings, VersionSafeguards, needsNothing, noSubject),
 	row((*Command).GetSignOutOfConsole, (*Machine).signOutOfConsole, VersionSecurity, needsNothing, noSubject),
 )
 

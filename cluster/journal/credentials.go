@@ -37,6 +37,9 @@ type credential struct {
 	sealed *[]byte
 }
 
+// missing reports whether this is a factor that the record lacks. A password is empty only in a dry run.
+func (c credential) missing() bool { return c.kind != CredentialPassword && len(*c.sealed) == 0 }
+
 func (c *Customer) credentials() [3]credential {
 	return [...]credential{
 		{CredentialPassword, command.Secret_SECRET_PASSWORD, &c.PasswordSealed},
@@ -60,6 +63,11 @@ func (c Credentials) String() string {
 	}
 	return strings.Join(names, " ")
 }
+
+func (c Credentials) has(kind Credentials) bool { return c&kind != 0 }
+
+// add adds a credential if the condition holds.
+func (c *Credentials) add(kind Credentials, when bool) { *c |= kind.only(when) }
 
 // only returns the set if the condition holds, and otherwise the empty one.
 func (c Credentials) only(when bool) Credentials { return c * Credentials(bit(when)) }

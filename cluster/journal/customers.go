@@ -241,6 +241,7 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	record.OldHash = c.OldHash && m.version >= VersionSignIn
 	record.Resets = resetsOf(c).only(m.compared(c))
 	base := m.CustomerBase(id)
+	base.beforeSafeguards = m.version < VersionSafeguards
 	old, plan := base.Customer, base.PlanCustomer(c)
 	if known && old.ID == 0 {
 		m.fail(errCustomer)

@@ -152,8 +152,9 @@ type ImportBase struct {
 	Partner  Partner
 	History  *command.ImportHistory // may be nil
 
-	blocked bool
-	limits  BankLimits
+	blocked          bool
+	limits           BankLimits
+	beforeSafeguards bool // the line is in a batch from before VersionSafeguards
 }
 
 // CustomerBase returns a copy of what a customer's line is compared with.

@@ -11,15 +11,17 @@ import (
 // ImportPlan is what a line does. Proposers and the journal compute it alike.
 type ImportPlan struct {
 	// Verdict is Done, Exists if it is unclear whom the line is about, or FactorRefused if it needs a revoked credential.
-	Verdict   Verdict
-	Unchanged bool // the line need not be proposed
-	Widens    Widenings
+	Verdict    Verdict
+	Unchanged  bool // the line need not be proposed
+	SameRecord bool // at most the history changes
+	Widens     Widenings
 
 	OtherPerson bool
 	Replaced    Credentials
 	Withheld    Credentials // they differ from the record's, and are not taken
 	Revoked     Credentials // those of Withheld that no line can set
 	ResetFails  bool        // it asks in vain to replace a credential, and not by a field that was there before the customer's change
+	DoubtsPhone bool        // it changes the phone number to a revoked one
 
 	record      Customer
 	history     importHistory
@@ -28,10 +30,16 @@ type ImportPlan struct {
 
 // PlanCustomer compares a customer's line with the base.
 func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
-	old, before := &b.Customer, importHistory{b.History}
+	old := &b.Customer
+	before := importHistory{b.History}
 	p := &ImportPlan{Verdict: Done, record: customerOf(put, VersionDecisions), history: before.clone()}
-	p.record.OldHash, p.record.Resets, p.history.Person = put.OldHash, resetsOf(put), command.Person_PERSON_UNSPECIFIED
-	if put.Person != command.Person_PERSON_UNSTATED {
+	p.record.OldHash = put.OldHash
+	p.record.Resets = resetsOf(put)
+	switch {
+	case b.isPartial(put.Line): // samePerson waits with the rest
+	case put.Person == command.Person_PERSON_UNSTATED:
+		p.history.Person = command.Person_PERSON_UNSPECIFIED
+	default:
 		p.history.Person = put.Person
 	}
 	switch {
@@ -47,11 +55,19 @@ func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
 		p.chooseCredentials(old, put)
 		p.mergeCredentials(old, b.blocked)
 	}
-	p.Unchanged = p.record.sameAs(old) && p.record.Protection == old.Protection && bytes.Equal(before.bytes(), p.history.bytes())
+	if !b.beforeSafeguards {
+		p.followPhone(old, put.PhoneSealed)
+	}
+	p.SameRecord = p.record.sameAs(old)
+	p.Unchanged = p.SameRecord && p.record.Protection == old.Protection && bytes.Equal(before.bytes(), p.history.bytes())
 	if !p.Unchanged {
-		p.Widens = p.customerWidenings(old, b.limits)
+		p.Widens = p.customerWidenings(old, put.Line, b.limits)
 	}
 	return p
+}
+
+func (b *ImportBase) isPartial(line *command.ImportLine) bool {
+	return line.GetPartial() && !b.beforeSafeguards
 }
 
 // sameAs compares two stored records, apart from their Protection.
@@ -61,24 +77,21 @@ func (c *Customer) sameAs(other *Customer) bool {
 	return bytes.Equal(appendCustomer(make([]byte, 0, 512), &one), appendCustomer(make([]byte, 0, 512), other))
 }
 
-// revokedInLine returns the credentials of the line that the history has as revoked.
-func (p *ImportPlan) revokedInLine() (revoked Credentials) {
-	for _, c := range p.record.credentials() {
-		revoked |= c.kind.only(p.history.isRevoked(*c.sealed))
-	}
-	return revoked
-}
-
 // reassign gives the id to another person. The history stays, because an old file may give the id back.
 func (p *ImportPlan) reassign(old *Customer, differs Credentials) {
-	// Banks may give everybody the same first password. It is taken unless it was stolen, or may bring its first holder back.
-	shared := CredentialPassword.only(!p.history.Reassigned) &^ old.Protected
-	if p.Revoked = differs & p.revokedInLine() &^ shared; p.Revoked != 0 {
+	for _, c := range p.record.credentials() {
+		// Banks may give everybody the same first password. It is taken unless it was stolen, or may bring its first holder back.
+		shared := c.kind == CredentialPassword && !p.history.Reassigned && !old.Protected.has(c.kind)
+		p.Revoked.add(c.kind, differs.has(c.kind) && p.history.isRevoked(*c.sealed) && !shared)
+	}
+	if p.Revoked != 0 {
 		p.Verdict = FactorRefused
 	}
-	p.OtherPerson, p.Replaced, p.history.Reassigned = true, differs, true
+	p.OtherPerson = true
+	p.Replaced = differs
+	p.history.Reassigned = true
 	for i, c := range old.credentials() {
-		if differs&c.kind != 0 {
+		if differs.has(c.kind) {
 			p.history.replace(c.secret, *c.sealed, *p.record.credentials()[i].sealed)
 		}
 	}
@@ -86,67 +99,113 @@ func (p *ImportPlan) reassign(old *Customer, differs Credentials) {
 
 // chooseCredentials decides which credentials a line about the same person replaces.
 func (p *ImportPlan) chooseCredentials(old *Customer, put *command.PutCustomer) {
-	differs, resets := old.Differs(put), resetsOf(put)
-	missing := CredentialTOTP.only(len(put.TotpSealed) == 0) | CredentialPhone.only(len(put.PhoneSealed) == 0)
-
-	// Of what was protected before there was a history, only the marks tell. What they refuse is what the file had then.
-	untracked := old.guarded() &^ Credentials(p.history.Tracked)
-	leftover := old.Resets & CredentialPassword.only(old.PasswordChanged != 0)
-	p.Revoked = differs & (p.revokedInLine() | untracked&(old.withholds(put)|leftover)&^missing)
-	p.history.Incomplete |= uint32(untracked)
-
-	// The marks also decide where the history cannot. A hash may have a new salt.
-	undecided := missing | Credentials(p.history.Incomplete) | CredentialPassword.only(put.Line.GetHashed())
-	needsReset := old.guarded() & (CredentialPassword | undecided)
-	p.Withheld = p.Revoked | differs&needsReset&^resets | differs&undecided&old.Stale
-
-	keepsNone := CredentialTOTP.only(len(old.TOTPSealed) == 0) | CredentialPhone.only(len(old.PhoneSealed) == 0)
-	if p.Withheld&keepsNone != 0 { // the line's other factor is not taken, so this one is the last
-		p.Withheld |= differs & missing
+	differs := old.Differs(put)
+	withholdsFirstFactor := false // of a kind that the customer does not have
+	for i, c := range p.record.credentials() {
+		// Of what was protected before there was a history, only the marks tell. What they refuse is what the file had then.
+		untracked := old.guarded().has(c.kind) && !Credentials(p.history.Tracked).has(c.kind)
+		if untracked {
+			p.history.Incomplete |= uint32(c.kind)
+		}
+		if !differs.has(c.kind) {
+			continue
+		}
+		marksRefuse := old.withholds(put).has(c.kind) || old.choseSinceReset(c.kind)
+		presumedRevoked := untracked && marksRefuse && !c.missing()
+		revoked := p.history.isRevoked(*c.sealed) || presumedRevoked
+		withheld := revoked || p.isProtected(old, c, put.Line.GetHashed())
+		p.Revoked.add(c.kind, revoked)
+		p.Withheld.add(c.kind, withheld)
+		if withheld && old.credentials()[i].missing() {
+			withholdsFirstFactor = true
+		}
 	}
-	p.Replaced, p.ResetFails = differs&^p.Withheld, p.Withheld&resets&^(leftover|old.Stale) != 0
+	for _, c := range p.record.credentials() {
+		removesLastFactor := differs.has(c.kind) && c.missing() && withholdsFirstFactor
+		p.Withheld.add(c.kind, removesLastFactor)
+		p.Replaced.add(c.kind, differs.has(c.kind) && !p.Withheld.has(c.kind))
+		leftover := old.choseSinceReset(c.kind) || old.Stale.has(c.kind)
+		if p.Withheld.has(c.kind) && p.record.Resets.has(c.kind) && !leftover {
+			p.ResetFails = true
+		}
+	}
+}
+
+// choseSinceReset reports whether this is a password that the customer has chosen while the file had resetPassword.
+func (c *Customer) choseSinceReset(kind Credentials) bool {
+	return kind == CredentialPassword && c.PasswordChanged != 0 && c.Resets.has(kind)
+}
+
+// isProtected reports whether the record's marks keep the line's credential out. They decide for passwords, and where the
+// history cannot.
+func (p *ImportPlan) isProtected(old *Customer, c credential, hashed bool) bool {
+	isPassword := c.kind == CredentialPassword
+	mayHaveNewSalt := isPassword && hashed
+	historyCannotTell := c.missing() || mayHaveNewSalt || Credentials(p.history.Incomplete).has(c.kind)
+	if historyCannotTell && old.Stale.has(c.kind) {
+		return true
+	}
+	needsReset := isPassword || historyCannotTell
+	return needsReset && old.guarded().has(c.kind) && !p.record.Resets.has(c.kind)
 }
 
 // mergeCredentials completes the record and the history after chooseCredentials.
 func (p *ImportPlan) mergeCredentials(old *Customer, blocked bool) {
 	record := &p.record
-	reset := record.Resets &^ p.Withheld & (p.Replaced | ^old.Resets)
 	for i, c := range record.credentials() {
-		stored := *old.credentials()[i].sealed
-		revokes := reset&c.kind != 0
-		assumed := func(f *command.FormerCredential) bool { return f.Assumed && f.Secret == c.secret }
-		switch {
-		case p.Replaced&c.kind != 0:
-			p.history.replace(c.secret, stored, *c.sealed)
-			revokes, stored = revokes || blocked, *c.sealed
-		case p.Revoked&c.kind != 0 && !p.history.isRevoked(*c.sealed):
-			p.history.Former = append(p.history.Former, &command.FormerCredential{Secret: c.secret, Value: *c.sealed, Revoked: true, Assumed: true})
-		}
-		if p.Withheld&c.kind == 0 && slices.ContainsFunc(p.history.Former, assumed) { // the file has been corrected
-			p.history.Incomplete &^= uint32(c.kind)
-		}
-		*c.sealed = stored
-		if revokes {
+		replaced := p.Replaced.has(c.kind)
+		isNews := replaced || !old.Resets.has(c.kind)
+		reset := record.Resets.has(c.kind) && !p.Withheld.has(c.kind) && isNews
+		replacedDuringBlock := replaced && blocked
+		p.mergeCredential(c, *old.credentials()[i].sealed)
+		if reset || replacedDuringBlock {
 			p.history.revoke(c.secret)
 		}
+		p.markCredential(old, c.kind, reset)
+		p.endsSession = p.endsSession || replaced || reset
 	}
 	// Of a hash that is still the file's, the import knows best whether it is an old one.
-	imported := p.Withheld&CredentialPassword == 0 && old.PasswordChanged == 0 && len(old.RehashedFrom) == 0
-	if p.Replaced&CredentialPassword == 0 && !imported {
-		record.PasswordChanged, record.OldHash, record.RehashedFrom = old.PasswordChanged, old.OldHash, old.RehashedFrom
+	imported := !p.Withheld.has(CredentialPassword) && old.PasswordChanged == 0 && len(old.RehashedFrom) == 0
+	if !p.Replaced.has(CredentialPassword) && !imported {
+		record.PasswordChanged = old.PasswordChanged
+		record.OldHash = old.OldHash
+		record.RehashedFrom = old.RehashedFrom
 	}
-	// A factor follows the file again once a line agrees with it.
-	incomplete := Credentials(p.history.Incomplete)
-	record.Protected = old.Protected&(CredentialPassword|p.Withheld|record.Resets|incomplete) | reset
-	record.Stale = old.Stale & (record.Resets | incomplete)
-	p.history.Tracked |= uint32(old.guarded() | reset)
-	p.endsSession = p.Replaced|reset != 0
+}
+
+// mergeCredential leaves the line's credential or the stored one in the record, and notes the other in the history.
+func (p *ImportPlan) mergeCredential(c credential, stored []byte) {
+	if p.Revoked.has(c.kind) && !p.history.isRevoked(*c.sealed) {
+		p.history.Former = append(p.history.Former, &command.FormerCredential{Secret: c.secret, Value: *c.sealed, Revoked: true, Assumed: true})
+	}
+	if p.Replaced.has(c.kind) {
+		p.history.replace(c.secret, stored, *c.sealed)
+	} else {
+		*c.sealed = stored
+	}
+	assumed := func(f *command.FormerCredential) bool { return f.Assumed && f.Secret == c.secret }
+	if fileCorrected := !p.Withheld.has(c.kind) && slices.ContainsFunc(p.history.Former, assumed); fileCorrected {
+		p.history.Incomplete &^= uint32(c.kind)
+	}
+}
+
+// markCredential sets a credential's Protection. A factor follows the file again once a line agrees with it.
+func (p *ImportPlan) markCredential(old *Customer, kind Credentials, reset bool) {
+	marksNeeded := p.record.Resets.has(kind) || Credentials(p.history.Incomplete).has(kind)
+	followsFile := kind != CredentialPassword && !p.Withheld.has(kind) && !marksNeeded
+	staysProtected := old.Protected.has(kind) && !followsFile
+	p.record.Protected.add(kind, reset || staysProtected)
+	p.record.Stale.add(kind, old.Stale.has(kind) && marksNeeded)
+	if reset || old.guarded().has(kind) {
+		p.history.Tracked |= uint32(kind)
+	}
 }
 
 // PlanPartner compares a partner's line, which Limits.Importable has accepted, with the base.
 func (b *ImportBase) PlanPartner(put *command.PutPartner) *ImportPlan {
 	old := &b.Partner
-	p, next := &ImportPlan{Verdict: Done, history: importHistory{b.History}.clone()}, partnerOf(put, old, VersionDecisions)
+	next := b.partnerOf(put, VersionDecisions)
+	p := &ImportPlan{Verdict: Done, history: importHistory{b.History}.clone()}
 	if old.ID == 0 {
 		return p
 	}
@@ -168,7 +227,11 @@ func (b *ImportBase) PlanPartner(put *command.PutPartner) *ImportPlan {
 	if old.Lock.At != 0 {
 		p.history.revoke(secretFingerprint, command.Secret_SECRET_WEBHOOK)
 	}
-	p.Unchanged, p.Widens = reflect.DeepEqual(*old, next), partnerWidenings(old, &next)
+	hadFingerprint := len(old.Fingerprints) > 0 || p.history.AwaitsFingerprint
+	p.history.AwaitsFingerprint = b.isPartial(put.Line) && hadFingerprint && len(next.Fingerprints) == 0
+	p.SameRecord = reflect.DeepEqual(*old, next)
+	p.Unchanged = p.SameRecord && p.history.AwaitsFingerprint == b.History.GetAwaitsFingerprint()
+	p.Widens = partnerWidenings(old, &next)
 	return p
 }
 
@@ -209,6 +272,9 @@ func (m *Machine) inheritByPlan(plan *ImportPlan, old *Customer, slot uint32) Ve
 	}
 	m.emitCredentials(old.ID, plan.Replaced, "import")
 	m.noteFormerAccounts(old, &plan.record)
+	if plan.DoubtsPhone {
+		m.set(phoneDoubtKey(old.ID), nil)
+	}
 	if plan.endsSession {
 		m.editAccessAt(slot).flags |= flagEnded
 	}
@@ -217,12 +283,18 @@ func (m *Machine) inheritByPlan(plan *ImportPlan, old *Customer, slot uint32) Ve
 
 // recordLine stores the history after a line was applied, and audits what it has widened.
 func (m *Machine) recordLine(line *command.ImportLine, plan *ImportPlan, key []byte, known bool) {
-	if m.takesLine(line) {
-		if known {
-			plan.history.Revision++
-			m.outdateWidenings(key, "an import")
-		}
-		m.putImportHistory(key, plan.history)
-		m.auditWidening(line, plan.Widens, key)
+	if !m.takesLine(line) {
+		return
 	}
+	endsApprovals := len(plan.Widens) > 0 || m.version < VersionSafeguards
+	if known && endsApprovals {
+		plan.history.Revision++
+		m.outdateWidenings(key, "an import")
+	}
+	if known && m.version >= VersionSafeguards {
+		m.needs(VersionSafeguards)
+		m.delete(key) // an empty history is not stored
+	}
+	m.putImportHistory(key, plan.history)
+	m.auditWidening(line, plan.Widens, key)
 }

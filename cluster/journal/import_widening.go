@@ -41,12 +41,12 @@ func (all Widenings) String() string {
 	return strings.Join(texts, "; ")
 }
 
-func (p *ImportPlan) customerWidenings(old *Customer, limits BankLimits) (all Widenings) {
+func (p *ImportPlan) customerWidenings(old *Customer, line *command.ImportLine, limits BankLimits) (all Widenings) {
 	next := &p.record
 	all.add(p.OtherPerson, "samePerson", "another person")
 	for _, c := range next.credentials() {
-		set := c.kind == CredentialPassword || len(*c.sealed) > 0 // a dry run hashes no password
-		all.add(p.Replaced&c.kind != 0 && set, "", "new "+c.kind.String())
+		unknown := c.kind == CredentialPassword && line.GetUnknownPassword()
+		all.add(p.Replaced.has(c.kind) && !c.missing() && !unknown, "", "new "+c.kind.String())
 	}
 	added := len(missingFrom(accountsOf(old), accountsOf(next)))
 	all.add(added > 0, "accounts", fmt.Sprint("accounts added ", added))
@@ -132,78 +132,4 @@ func (m *Machine) noteFormerAccounts(old, next *Customer) {
 	for _, a := range missingFrom(accountsOf(next), accountsOf(old)) {
 		m.set(formerAccountKey(a.Number), nil)
 	}
-}
-
-// ImportsNeedApproval reports whether lines that widen access wait for a second operator.
-func (m *Machine) ImportsNeedApproval() bool { return m.has([]byte{keyWidening}) }
-
-// WideningApprover returns who has approved the lines with a digest, or "" if they may not be imported at the given time.
-func (m *Machine) WideningApprover(digest []byte, now Millis) (approver string) {
-	if len(digest) == sha256.Size {
-		m.parseStored(append([]byte{keyWidening}, digest...), func(p *parser) {
-			if now < p.millis() {
-				approver = p.string()
-			}
-		})
-	}
-	return approver
-}
-
-// wideningsListed is how many records the list of requests names. The approver is shown more.
-const wideningsListed = 5
-
-// allowWidening lets the widening lines of one file be imported for ImportLifetime. They can be imported only once, because
-// the digest covers the revisions of their records. ConsentDiffers means that one of these has changed.
-func (m *Machine) allowWidening(c *command.AllowWidening, out *Result) {
-	if len(c.GetDigest()) != sha256.Size || !m.signed(c.Reason, c.Operator) || !m.ImportsNeedApproval() {
-		out.Verdict = BadCommand
-		return
-	}
-	act := Act{Verb: VerbAllowWidening, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason)}
-	act.Detail = fmt.Sprintf("records %d, digest %x", c.Count, c.Digest[:16])
-	for i, shown := range c.Shown {
-		key := historyKeyIn(c, shown)
-		if m.importHistory(key).Revision != shown.GetRevision() {
-			out.Verdict = ConsentDiffers
-			return
-		}
-		if i < wideningsListed {
-			act.Detail += fmt.Sprintf(", %s (%.200s)", recordName(key), shown.GetText())
-		}
-	}
-	if m.awaitApproval(&act, out) {
-		return
-	}
-	var over [][]byte
-	err := m.store.Scan([]byte{keyWidening, 0}, []byte{keyWidening + 1}, func(key, value []byte) bool {
-		if until, _ := binary.Uvarint(value); Millis(until) <= m.now {
-			over = append(over, slices.Clone(key))
-		}
-		return true
-	})
-	if err != nil {
-		m.fail(err)
-	}
-	for _, key := range over {
-		m.delete(key)
-	}
-	m.set(append([]byte{keyWidening}, c.Digest...), appendText(binary.AppendUvarint(nil, uint64(min(m.now+ImportLifetime, stampMax))), act.Approver))
-	m.audit(act)
-}
-
-// outdateWidenings drops the requests that show the record whose history has the key.
-func (m *Machine) outdateWidenings(key []byte, by string) {
-	if m.ImportsNeedApproval() {
-		m.dropRequests(by+" has changed "+recordName(key), func(c *Command) bool {
-			allow := c.GetAllowWidening()
-			return slices.ContainsFunc(allow.GetShown(), func(shown *command.WidenedRecord) bool { return bytes.Equal(historyKeyIn(allow, shown), key) })
-		})
-	}
-}
-
-func historyKeyIn(c *command.AllowWidening, shown *command.WidenedRecord) []byte {
-	if c.Partners {
-		return partnerHistoryKey(PartnerID(shown.GetId()))
-	}
-	return customerHistoryKey(CustomerID(shown.GetId()))
 }

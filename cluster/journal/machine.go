@@ -431,6 +431,8 @@ const (
 	keyPartnerImports  = 'l' // + partner: an ImportHistory
 	keyFormerAccount   = 'V' // + AccountDigest: empty value
 	keyWidening        = 'v' // alone: imports need approval; + digest: until when those lines are approved, and by whom
+	keyWidenedValue    = 'y' // + digest + one of ListWidenings.values: empty value
+	keyPhoneInDoubt    = 'j' // + customer: empty value
 )
 
 // MayBeMissing reports whether look-ups of such a key of the Store often find nothing. The record of a customer is there,

@@ -238,6 +238,16 @@ func (m *Machine) MandatesOf(customer CustomerID) (all []Mandate) {
 	return all
 }
 
+// CountMandates returns how many mandates of a partner have a customer's consent. It reads all mandates.
+func (m *Machine) CountMandates(partner PartnerID) (n int) {
+	for slot := uint32(1); slot <= m.mandates.cells.used; slot++ {
+		if r := m.mandates.cells.at(slot); r.customer != 0 && r.partner == partner {
+			n++
+		}
+	}
+	return n
+}
+
 func (t *mandateState) write(w *snapshotWriter) {
 	if t.ended == 0 && t.requests == [len(t.requests)]uint64{} && t.cells.len() == 0 {
 		return

@@ -95,6 +95,8 @@ func (m *Machine) outdates(a *Act, r *Request, before *baseline) bool {
 		return m.customerChangedBy(a) == CustomerID(body.RecoverCustomer.Customer) && !blocksWhileWaiting
 	case *command.Command_RemoveCustomer:
 		return m.customerChangedBy(a) == CustomerID(body.RemoveCustomer.Customer)
+	case *command.Command_AllowWidening:
+		return m.noRecordLeft(body.AllowWidening)
 	case *command.Command_SetBankLimits:
 		return a.Verb == VerbLimits && before.limits.differIn(m.bankLimits, body.SetBankLimits)
 	case *command.Command_AddOperator:

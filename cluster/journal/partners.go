@@ -16,7 +16,9 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 		return
 	}
 	base := m.PartnerBase(PartnerID(c.Id))
-	p, plan := partnerOf(c, &base.Partner, m.version), base.PlanPartner(c)
+	base.beforeSafeguards = m.version < VersionSafeguards
+	p := base.partnerOf(c, m.version)
+	plan := base.PlanPartner(c)
 	for _, f := range c.Fingerprints {
 		if holder, ok := m.fingerprints[[32]byte(f)]; ok && holder != p.ID {
 			out.Verdict = NotAllowed
@@ -58,7 +60,8 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 }
 
 // partnerOf returns the record that a command makes of the old one, which is zero for a new partner.
-func partnerOf(c *command.PutPartner, old *Partner, version uint32) Partner {
+func (b *ImportBase) partnerOf(c *command.PutPartner, version uint32) Partner {
+	old := &b.Partner
 	p := Partner{
 		ID: PartnerID(c.Id), Name: strings.Clone(c.Name), Lock: old.Lock,
 		RedirectURIs: ownStrings(c.RedirectUris), NotificationURIs: ownStrings(c.NotificationUris),
@@ -74,7 +77,7 @@ func partnerOf(c *command.PutPartner, old *Partner, version uint32) Partner {
 	for _, most := range c.DebitMax {
 		p.DebitMax = append(p.DebitMax, Money{most.Minor, strings.Clone(most.Currency)})
 	}
-	if old.Lock.At == 0 || len(old.Fingerprints) > 0 { // otherwise the nightly file would bring a stolen key back
+	if old.Lock.At == 0 || len(old.Fingerprints) > 0 || b.History.GetAwaitsFingerprint() { // otherwise the nightly file would bring a stolen key back
 		for _, f := range c.Fingerprints {
 			p.Fingerprints = append(p.Fingerprints, [32]byte(f))
 		}

@@ -92,6 +92,7 @@ func (m *Machine) forgetPerson(slot uint32, event string) Verdict {
 	m.keepOtherCodes(r.id, nil)
 	m.guardReset(r.id, credentialsAll)
 	m.dailyLimits.dropAll(r.id)
+	m.endPhoneDoubt(r.id)
 	m.touchCustomer(PartFactors, r.id)
 	m.emitCustomer(r.id, event)
 	m.revokeAll(r.id)

@@ -15,6 +15,10 @@ func (m *Machine) recoverCustomer(c *command.RecoverCustomer, out *Result) {
 	if out.Verdict = m.checkRecovery(c); out.Verdict != Done {
 		return
 	}
+	if c.PhoneOnly {
+		m.decidePhone(c, out)
+		return
+	}
 	id, replaces := CustomerID(c.Customer), Credentials(c.Replaces)|CredentialPassword
 	act := Act{Verb: VerbRecover, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason)}
 	act.Detail = fmt.Sprintf("customer %d, replaced %v", id, replaces)
@@ -22,18 +26,9 @@ func (m *Machine) recoverCustomer(c *command.RecoverCustomer, out *Result) {
 	if !ok || m.awaitApproval(&act, out) {
 		return
 	}
-	m.revokeRecovered(&record, replaces)
+	m.replaceFactors(&record, c, replaces)
 	m.countOldHash(record.OldHash, false)
 	record.PasswordSealed, record.PasswordChanged, record.OldHash, record.RehashedFrom = c.PasswordSealed, 0, false, nil
-	if replaces&CredentialTOTP != 0 {
-		record.TOTPSealed = c.TotpSealed
-	}
-	if replaces&CredentialPhone != 0 {
-		record.PhoneSealed = c.PhoneSealed
-	}
-	record.Protected |= replaces
-	record.Stale |= record.Resets & replaces
-	m.emitCredentials(id, replaces, "recovery")
 	m.putRecord(&record)
 
 	r := m.editAccess(c.Customer, out)
@@ -48,11 +43,28 @@ func (m *Machine) recoverCustomer(c *command.RecoverCustomer, out *Result) {
 	out.Access = r.access()
 }
 
+// replaceFactors revokes what a recovery replaces, and puts its factors into the record, which the caller stores.
+func (m *Machine) replaceFactors(record *Customer, c *command.RecoverCustomer, replaces Credentials) {
+	m.revokeRecovered(record, replaces)
+	if replaces&CredentialTOTP != 0 {
+		record.TOTPSealed = c.TotpSealed
+	}
+	if replaces&CredentialPhone != 0 {
+		record.PhoneSealed = c.PhoneSealed
+		m.endPhoneDoubt(record.ID)
+	}
+	record.Protected |= replaces
+	record.Stale |= record.Resets & replaces
+	m.emitCredentials(record.ID, replaces, "recovery")
+}
+
 // checkRecovery returns Done, or why the command is refused. KeyConflict means that the id has gone to another person.
 func (m *Machine) checkRecovery(c *command.RecoverCustomer) Verdict {
 	l := &m.limits
-	if !m.signed(c.GetReason(), c.GetOperator()) || len(c.CodeDigest) != ResetDigestSize || c.Replaces > uint32(credentialsAll) ||
-		len(c.PasswordSealed) == 0 || max(len(c.PasswordSealed), len(c.TotpSealed), len(c.PhoneSealed)) > l.SealedBytes ||
+	setsPassword := len(c.GetCodeDigest()) == ResetDigestSize && len(c.PasswordSealed) > 0
+	complete := setsPassword || c.GetPhoneOnly()
+	if !m.signed(c.GetReason(), c.GetOperator()) || !complete || c.Replaces > uint32(credentialsAll) ||
+		max(len(c.PasswordSealed), len(c.TotpSealed), len(c.PhoneSealed)) > l.SealedBytes ||
 		len(c.KeepMandates) > l.MandatesOfOne || slices.ContainsFunc(c.KeepMandates, func(id []byte) bool { return len(id) != len(MandateID{}) }) {
 		return BadCommand
 	}

@@ -238,10 +238,22 @@ func resealNeeds(c *command.Reseal) versions {
 
 func putCustomerNeeds(c *command.PutCustomer) versions {
 	v := putCustomerFieldsNeed(c)
-	if c != nil && (c.Unchanged != nil || c.Line != nil) { // earlier batches apply the line by their own rules
+	switch {
+	case c.GetLine().GetUnknownPassword():
+		return knownFrom(VersionSafeguards)
+	case c.GetLine() != nil: // earlier batches apply the line by their own rules
+		v.batch = VersionSafeguards
+	case c != nil && c.Unchanged != nil:
 		v.batch = VersionDecisions
 	}
 	return v
+}
+
+func allowWideningNeeds(c *command.AllowWidening) versions {
+	if c.GetListed() {
+		return knownFrom(VersionSafeguards)
+	}
+	return firstVersion
 }
 
 func putCustomerFieldsNeed(c *command.PutCustomer) versions {
@@ -373,7 +385,7 @@ func putPolicyNeeds(c *command.PutPolicy) versions {
 func putPartnerNeeds(c *command.PutPartner) versions {
 	v := firstVersion
 	if c.GetLine() != nil {
-		v = effectiveFrom(VersionDecisions)
+		v = effectiveFrom(VersionSafeguards)
 	} else if len(c.GetFingerprints()) == 0 {
 		v = effectiveFrom(VersionSecurity)
 	}

@@ -1469,6 +1469,7 @@ components:
       properties:
         reason: {$ref: '#/components/schemas/Reason'}
         phone: {type: string, description: "The new number with its country code, or none to remove it. Missing: it stays."}
+        phoneOnly: {type: boolean, description: "Only set or keep a number for which the status has phone-in-doubt. The answer has no recovery."}
         authenticator: {type: string, enum: [new, none], description: "With new, the bank makes a seed. Missing: it stays."}
         keepMandates: {type: array, items: {type: string, format: uuid}, description: "All others are revoked."}
         unblock: {type: boolean, description: "Also end the customer's present freeze, or else the only block. Other blocks, and later ones, stay."}
@@ -2322,7 +2323,7 @@ components:
         errors: {type: array, maxItems: 100000, items: {type: string}, description: "The first ones, in the order of their lines."}
         unchanged: {type: integer, description: "Imported lines for which nothing was written."}
         widened: {type: integer, description: "Imported lines that widen access."}
-        waiting: {type: integer, description: "Lines that widen access, and wait. Send the file again after the approval."}
+        waiting: {type: integer, description: "Lines that widen access, and wait. What they take away is applied. Send the file again after the approval."}
         widenings: {type: array, maxItems: 100000, items: {type: string}, description: "What the widened and the waiting lines widen."}
         digest: {type: string, description: "Of the lines that need approval."}
         request: {type: integer, description: "The request for the waiting lines. A dry run makes none."}

@@ -29,6 +29,10 @@ func (p *port) recoverCustomer(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c := &command.RecoverCustomer{Customer: uint64(customer.ID), Reason: in.Reason, Operator: caller(r)}
+	if in.PhoneOnly {
+		p.decidePhone(w, r, c, &customer, &in)
+		return
+	}
 	secrets := &Recovery{ValidMinutes: resetCodeMinutes, Page: p.ResetPage}
 	p.perform(w, r, action{
 		name: journal.VerbRecover, reason: in.Reason, attributes: []any{"customer", customer.ID},
@@ -133,6 +137,9 @@ func keeps(ids [][]byte, mandate string) bool {
 // approveRecovery tells the second operator what a recovery would do. The caller calls approved after the commit.
 func (p *port) approveRecovery(c *command.RecoverCustomer) (effect sentences, approved func(), err error) {
 	customer, err := p.findCustomer(fmt.Sprint(ByID, c.Customer))
+	if err == nil && c.PhoneOnly {
+		return p.previewPhone(c, &customer), func() { p.tellPhone(&customer, journal.Credentials(c.Replaces), false) }, nil
+	}
 	if err == nil {
 		// The console asks again if the preview has changed, so it must not list what the thief can add to.
 		effect, err = p.previewRecovery(c, &customer, false)
@@ -203,6 +210,9 @@ func (p *port) previewFactors(c *command.RecoverCustomer, customer *journal.Cust
 	}
 	if len(phone)+len(totp) == 0 {
 		effect = append(effect, phrase.Warning(phrase.New("effect.no-factor")))
+	}
+	if c.PhoneOnly && replaces == 0 { // there is nothing to tell
+		return effect
 	}
 	if len(customer.PhoneSealed) > 0 && p.Notify != nil {
 		return append(effect, phrase.New("effect.phone-told", "digits", ending(customer.PhoneSealed)))

@@ -95,7 +95,10 @@ func (p *port) importLines(w http.ResponseWriter, r *http.Request, parse imports
 	audit, tell := &importAudit{port: p, request: r, reason: reason}, func() {}
 	job := p.importer.NewJob(parse, imports.Options{
 		Operator: caller(r), Reason: reason, PhoneRegion: region, DryRun: dry, Strict: strict, AllErrors: allErrors, Committed: audit.add, Room: room,
-		Approve: func(allow *command.AllowWidening) (bool, uint64, error) { return p.requestWidening(r, allow, dry) },
+		Now: p.Bank.Now,
+		Approve: func(allow *command.AllowWidening, values [][]byte) (bool, uint64, error) {
+			return p.requestWidening(r, allow, values, dry)
+		},
 	})
 	if progress {
 		tell = startProgress(w, job)

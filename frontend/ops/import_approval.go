@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
@@ -19,7 +20,7 @@ func (p *port) importsNeedApproval() (on bool) {
 
 // requestWidening reports whether the widening lines of a file are approved. Otherwise it returns the number of their request,
 // which it makes if there is none, except in a dry run.
-func (p *port) requestWidening(r *http.Request, allow *command.AllowWidening, dry bool) (approved bool, request uint64, err error) {
+func (p *port) requestWidening(r *http.Request, allow *command.AllowWidening, values [][]byte, dry bool) (approved bool, request uint64, err error) {
 	now := p.Bank.Now()
 	err = p.view(func(m *journal.Machine) {
 		approved = m.WideningApprover(allow.Digest, now) != ""
@@ -37,8 +38,10 @@ func (p *port) requestWidening(r *http.Request, allow *command.AllowWidening, dr
 	var done Change
 	cmd := &journal.Command{Body: &command.Command_AllowWidening{AllowWidening: allow}}
 	if err = p.planApproval(r, cmd, &done); err == nil {
-		changed := api.Refuse("problem.import-changed")
-		_, err = p.submit(cmd, refusals{journal.ConsentDiffers: changed, journal.BadCommand: changed})
+		err = p.listWidenings(allow, values)
+	}
+	if err == nil {
+		_, err = p.submit(cmd, wideningRefusals)
 	}
 	if err != nil {
 		refusal, _ := problemOf(err)
@@ -48,10 +51,42 @@ func (p *port) requestWidening(r *http.Request, allow *command.AllowWidening, dr
 	return false, done.Request, nil
 }
 
+var wideningRefusals = refusals{
+	journal.ConsentDiffers: api.Refuse("problem.import-changed"),
+	journal.BadCommand:     api.Refuse("problem.import-changed"),
+	journal.TooMany:        api.Refuse("problem.import-requests"),
+}
+
+// valuesPerCommand fill about half an entry of the log.
+const valuesPerCommand = 1000
+
+// listWidenings makes the approval hold for each value by itself, unless a coordinator is still to be upgraded.
+func (p *port) listWidenings(allow *command.AllowWidening, values [][]byte) error {
+	for page := range slices.Chunk(values, valuesPerCommand) {
+		list := &command.ListWidenings{Digest: allow.Digest, Values: page}
+		result, err := p.submit(&journal.Command{Body: &command.Command_ListWidenings{ListWidenings: list}}, wideningRefusals)
+		if result.Verdict == journal.NotUpgraded {
+			for _, shown := range allow.Shown {
+				shown.Scope = 0
+			}
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	allow.Listed = true
+	return nil
+}
+
 // previewWidening shows the second operator what a file widens.
-func previewWidening(c *command.AllowWidening) (all sentences) {
+func (p *port) previewWidening(c *command.AllowWidening) (all sentences) {
 	for _, shown := range c.Shown {
-		if c.Partners {
+		var scope uint64
+		_ = p.view(func(m *journal.Machine) { scope = m.ApprovalScope(c.Partners, shown.Id) }) // the request has come from this journal
+		if c.Listed && shown.Scope != scope {
+			all = append(all, phrase.Warning(phrase.New("effect.widens-ended", "id", shown.Id)))
+		} else if c.Partners {
 			all = append(all, phrase.New("effect.widens-partner", "id", shown.Id, "what", shown.Text))
 		} else {
 			all = append(all, phrase.New("effect.widens-customer", "id", shown.Id, "what", shown.Text))

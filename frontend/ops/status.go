@@ -16,6 +16,7 @@ type nodeStatus struct {
 	onlyHere       []string       // the failed checks that affect this node alone
 	leaving        *phrase.Phrase // that workers will soon be removed; nil: they will not
 	scheduleAdvice sentences      // on plans, campaigns and locked partners
+	phoneAdvice    sentences
 	clock          *phrase.Phrase // Clock.Remedy
 	hold           *Hold          // nil: there is none, or this is a worker
 	closedByPlan   []string       // the classes that the active plan closes
@@ -103,6 +104,7 @@ func (p *port) statusWith(leader *Status) (Status, bool) {
 		now.LeaderAdvice = phrase.Texts(now.LeaderAdvicePhrases)
 	}
 	now.advise(slices.Concat(phrase.Or(now.LeaderAdvicePhrases, now.LeaderAdvice), now.scheduleAdvice, adviceFrom(p.AdvicePhrases, p.Advice))...)
+	now.advise(now.phoneAdvice...)
 	if p.Expiring != nil {
 		now.Expiring = p.Expiring()
 		now.advise(expiryAdvice(now.Expiring)...)
@@ -125,6 +127,7 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 		Clock: ClockStatus{DeviationMillis: s.Clock.Deviation.Milliseconds(), Stopped: s.Clock.Stopped, Remedy: s.Clock.Remedy},
 	}
 	_ = p.view(func(m *journal.Machine) { out.NoImportApproval = !m.ImportsNeedApproval() }) // a worker has it from the leader
+	out.phoneAdvice = p.phoneAdvice()
 	for _, n := range s.CutOff {
 		out.CutOff = append(out.CutOff, uint32(n))
 	}

@@ -47,6 +47,7 @@ type customerRecover struct {
 	changeCommand
 	customerArg
 	Phone         string   `help:"The customer's new phone number, with country code; none removes the number. Default: it stays." placeholder:"NUMBER"`
+	PhoneOnly     bool     `help:"For a customer whose phone number the status doubts: set or keep the number, and end nothing else."`
 	Authenticator string   `help:"new prints the seed of a new authenticator; none removes it. Default: it stays." placeholder:"new|none"`
 	KeepMandate   []string `help:"A mandate that the customer recognises, and that is not revoked. May be repeated." placeholder:"ID"`
 	Unblock       bool     `help:"Also end a block. Without --block that is the customer's freeze, or else the only block, whoever has made it."`
@@ -68,7 +69,10 @@ customer meanwhile.`
 
 // Run recovers the customer.
 func (c *customerRecover) Run(t *terminal) error {
-	request := ops.RecoverRequest{Reason: c.Reason, Phone: c.Phone, Authenticator: c.Authenticator, KeepMandates: c.KeepMandate, Unblock: c.Unblock, Block: c.Block}
+	request := ops.RecoverRequest{
+		Reason: c.Reason, Phone: c.Phone, PhoneOnly: c.PhoneOnly, Authenticator: c.Authenticator,
+		KeepMandates: c.KeepMandate, Unblock: c.Unblock, Block: c.Block,
+	}
 	return c.issueCode(t, c.path("/recover"), request, "the recovery")
 }
 

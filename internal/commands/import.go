@@ -47,9 +47,9 @@ func (*importCommand) Help() string {
 The whole file is read, and searched for duplicates, before anything is changed. Bad records are rejected and named; all others are imported.
 An unchanged line writes nothing, so an import that was interrupted can simply be repeated. In a table, rows with the same id add accounts.
 
-Each line that widens access is named, and after "netbank approvals on --imports" it waits for a second operator. --strict rejects a line that
-widens access by a missing field, such as tier. A revoked credential never returns. A customer's line that changes the name or the user name and
-keeps none of the accounts needs "samePerson":true or "samePerson":false.
+Each line that widens access is named, and after "netbank approvals on --imports" it waits for a second operator; what it takes away applies
+at once. --strict rejects a line that widens access by a missing field, such as tier. No file brings a revoked credential back. A customer's line
+that changes the name or the user name and keeps none of the accounts needs "samePerson":true or "samePerson":false.
 
 Each new plain password takes the node a few hundredths of a second of a processor. Progress and remaining time are shown on standard error.
 

@@ -80,8 +80,9 @@ func (*approvalsCommand) Help() string {
   netbank approvals list
   netbank approvals approve 3 --reason "called the customer back"
 
-A request and its approval need two personal tokens, or two personal certificates. A request expires after an hour. It is dropped earlier
-if an operator's act or new evidence changes what its approver is shown; "netbank audit" then has the cause.`
+A request and its approval need two personal tokens, or two personal certificates. A request expires after an hour, or after 36 for an
+import of customers or partners. It is dropped earlier if an operator's act or new evidence changes what its approver is shown;
+"netbank audit" then has the cause.`
 }
 
 type approvalsList operatorsList

@@ -123,6 +123,7 @@ var table = []Row{
 
 	// Operators' decisions.
 	row("approval-pending", Note, Cluster, "advice.proposal", "advice.proposals", "advice.plan-waits"),
+	row("phone-in-doubt", Warning, Cluster, "advice.phone-in-doubt", "advice.phones-in-doubt"),
 	row("plan-active", Note, Cluster, "advice.plan-active"),
 	row("partners-locked", Note, Cluster, "advice.locked-partners"),
 	row("campaign-pending", Note, Cluster, "advice.campaign", "advice.campaign-limits", "advice.campaigns", "advice.no-capacity"),

@@ -679,6 +679,7 @@ type Command struct {
 	//	*Command_ActivateMandate
 	//	*Command_AllowImport
 	//	*Command_AllowWidening
+	//	*Command_ListWidenings
 	//	*Command_ImportMandates
 	//	*Command_RevokeMandate
 	//	*Command_ExpireMandates
@@ -1481,6 +1482,15 @@ func (x *Command) GetAllowWidening() *AllowWidening {
 	return nil
 }
 
+func (x *Command) GetListWidenings() *ListWidenings {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ListWidenings); ok {
+			return x.ListWidenings
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetImportMandates() *ImportMandates {
 	if x != nil {
 		if x, ok := x.Body.(*Command_ImportMandates); ok {
@@ -2025,6 +2035,10 @@ type Command_AllowWidening struct {
 	AllowWidening *AllowWidening `protobuf:"bytes,230,opt,name=allow_widening,json=allowWidening,proto3,oneof"`
 }
 
+type Command_ListWidenings struct {
+	ListWidenings *ListWidenings `protobuf:"bytes,231,opt,name=list_widenings,json=listWidenings,proto3,oneof"`
+}
+
 type Command_ImportMandates struct {
 	ImportMandates *ImportMandates `protobuf:"bytes,212,opt,name=import_mandates,json=importMandates,proto3,oneof"`
 }
@@ -2282,6 +2296,8 @@ func (*Command_ActivateMandate) isCommand_Body() {}
 func (*Command_AllowImport) isCommand_Body() {}
 
 func (*Command_AllowWidening) isCommand_Body() {}
+
+func (*Command_ListWidenings) isCommand_Body() {}
 
 func (*Command_ImportMandates) isCommand_Body() {}
 
@@ -2826,16 +2842,19 @@ func (x *PutCustomer) GetLine() *ImportLine {
 
 // ImportLine is what the proposer of a PutCustomer or PutPartner has found out, because only it can open sealed secrets.
 type ImportLine struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Base          []byte                 `protobuf:"bytes,1,opt,name=base,proto3" json:"base,omitempty"`                                      // the digest of the state that the line was compared with
-	Hashed        bool                   `protobuf:"varint,3,opt,name=hashed,proto3" json:"hashed,omitempty"`                                 // the line has a hash, which may be that of a revoked password with another salt
-	KnownAccount  bool                   `protobuf:"varint,4,opt,name=known_account,json=knownAccount,proto3" json:"known_account,omitempty"` // a new customer has an account that another one has or had
-	Approval      []byte                 `protobuf:"bytes,5,opt,name=approval,proto3" json:"approval,omitempty"`                              // AllowWidening.digest
-	Operator      string                 `protobuf:"bytes,6,opt,name=operator,proto3" json:"operator,omitempty"`
-	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
-	FeedOnly      bool                   `protobuf:"varint,8,opt,name=feed_only,json=feedOnly,proto3" json:"feed_only,omitempty"` // the audit event of a widening is kept out of the audit log, which is short
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Base         []byte                 `protobuf:"bytes,1,opt,name=base,proto3" json:"base,omitempty"`                                      // the digest of the state that the line was compared with
+	Hashed       bool                   `protobuf:"varint,3,opt,name=hashed,proto3" json:"hashed,omitempty"`                                 // the line has a hash, which may be that of a revoked password with another salt
+	KnownAccount bool                   `protobuf:"varint,4,opt,name=known_account,json=knownAccount,proto3" json:"known_account,omitempty"` // a new customer has an account that another one has or had
+	Approval     []byte                 `protobuf:"bytes,5,opt,name=approval,proto3" json:"approval,omitempty"`                              // AllowWidening.digest
+	Operator     string                 `protobuf:"bytes,6,opt,name=operator,proto3" json:"operator,omitempty"`
+	Reason       string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
+	FeedOnly     bool                   `protobuf:"varint,8,opt,name=feed_only,json=feedOnly,proto3" json:"feed_only,omitempty"` // the audit event of a widening is kept out of the audit log, which is short
+	// The rest is from Batch.version 25 on.
+	Partial         bool `protobuf:"varint,9,opt,name=partial,proto3" json:"partial,omitempty"`                                         // this is the part of a line that need not wait for a second operator
+	UnknownPassword bool `protobuf:"varint,10,opt,name=unknown_password,json=unknownPassword,proto3" json:"unknown_password,omitempty"` // nobody knows the password, which only takes the place of a revoked one
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ImportLine) Reset() {
@@ -2917,17 +2936,32 @@ func (x *ImportLine) GetFeedOnly() bool {
 	return false
 }
 
+func (x *ImportLine) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
+}
+
+func (x *ImportLine) GetUnknownPassword() bool {
+	if x != nil {
+		return x.UnknownPassword
+	}
+	return false
+}
+
 // ImportHistory is stored for a customer or a partner whose record does not tell all that imports must know.
 type ImportHistory struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`                         // counts the imports and recoveries that have changed the record
-	Former        []*FormerCredential    `protobuf:"bytes,2,rep,name=former,proto3" json:"former,omitempty"`                              // oldest first
-	Tracked       uint32                 `protobuf:"varint,3,opt,name=tracked,proto3" json:"tracked,omitempty"`                           // journal.Credentials for which former has what the file had, although they are protected
-	Person        Person                 `protobuf:"varint,4,opt,name=person,proto3,enum=netbank.journal.Person" json:"person,omitempty"` // as in the last line that was applied
-	Reassigned    bool                   `protobuf:"varint,5,opt,name=reassigned,proto3" json:"reassigned,omitempty"`                     // the id has gone to another person before
-	Incomplete    uint32                 `protobuf:"varint,6,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                     // those of tracked that were protected before there was a history
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Revision          uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`                                            // counts recoveries, and imports that have widened access; before Batch.version 25, all that changed the record
+	Former            []*FormerCredential    `protobuf:"bytes,2,rep,name=former,proto3" json:"former,omitempty"`                                                 // oldest first
+	Tracked           uint32                 `protobuf:"varint,3,opt,name=tracked,proto3" json:"tracked,omitempty"`                                              // journal.Credentials for which former has what the file had, although they are protected
+	Person            Person                 `protobuf:"varint,4,opt,name=person,proto3,enum=netbank.journal.Person" json:"person,omitempty"`                    // as in the last line that was applied
+	Reassigned        bool                   `protobuf:"varint,5,opt,name=reassigned,proto3" json:"reassigned,omitempty"`                                        // the id has gone to another person before
+	Incomplete        uint32                 `protobuf:"varint,6,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                                        // those of tracked that were protected before there was a history
+	AwaitsFingerprint bool                   `protobuf:"varint,7,opt,name=awaits_fingerprint,json=awaitsFingerprint,proto3" json:"awaits_fingerprint,omitempty"` // the partner's last fingerprint has given way to one that waits for approval
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *ImportHistory) Reset() {
@@ -3002,12 +3036,20 @@ func (x *ImportHistory) GetIncomplete() uint32 {
 	return 0
 }
 
+func (x *ImportHistory) GetAwaitsFingerprint() bool {
+	if x != nil {
+		return x.AwaitsFingerprint
+	}
+	return false
+}
+
 type FormerCredential struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Secret        Secret                 `protobuf:"varint,1,opt,name=secret,proto3,enum=netbank.journal.Secret" json:"secret,omitempty"` // unspecified: a partner's fingerprint, which is not sealed
 	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
 	Revoked       bool                   `protobuf:"varint,3,opt,name=revoked,proto3" json:"revoked,omitempty"`
-	Assumed       bool                   `protobuf:"varint,4,opt,name=assumed,proto3" json:"assumed,omitempty"` // it is from the first line after an upgrade, and may never have been the customer's
+	Assumed       bool                   `protobuf:"varint,4,opt,name=assumed,proto3" json:"assumed,omitempty"`                   // it is from the first line after an upgrade, and may never have been the customer's
+	LeftFile      bool                   `protobuf:"varint,5,opt,name=left_file,json=leftFile,proto3" json:"left_file,omitempty"` // of a phone number: the last line had another one. From Batch.version 25 on.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3070,15 +3112,23 @@ func (x *FormerCredential) GetAssumed() bool {
 	return false
 }
 
+func (x *FormerCredential) GetLeftFile() bool {
+	if x != nil {
+		return x.LeftFile
+	}
+	return false
+}
+
 // AllowWidening lets the lines of one file that widen access be imported. From Batch.version 22 on.
 type AllowWidening struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Digest        []byte                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"`      // of those lines, and of the revisions of their records
+	Digest        []byte                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"`      // of the values that widen access, and of the state of their records
 	Partners      bool                   `protobuf:"varint,2,opt,name=partners,proto3" json:"partners,omitempty"` // otherwise customers
 	Count         uint32                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
 	Shown         []*WidenedRecord       `protobuf:"bytes,4,rep,name=shown,proto3" json:"shown,omitempty"` // the first of them
 	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	Operator      string                 `protobuf:"bytes,6,opt,name=operator,proto3" json:"operator,omitempty"`
+	Listed        bool                   `protobuf:"varint,7,opt,name=listed,proto3" json:"listed,omitempty"` // ListWidenings has the values, so each is approved by itself. From Batch.version 25 on.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3155,11 +3205,19 @@ func (x *AllowWidening) GetOperator() string {
 	return ""
 }
 
+func (x *AllowWidening) GetListed() bool {
+	if x != nil {
+		return x.Listed
+	}
+	return false
+}
+
 type WidenedRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	Scope         uint64                 `protobuf:"fixed64,4,opt,name=scope,proto3" json:"scope,omitempty"` // Machine.ApprovalScope; only with AllowWidening.listed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3215,6 +3273,66 @@ func (x *WidenedRecord) GetText() string {
 	return ""
 }
 
+func (x *WidenedRecord) GetScope() uint64 {
+	if x != nil {
+		return x.Scope
+	}
+	return 0
+}
+
+// ListWidenings names values that an AllowWidening is about to ask for. From Batch.version 25 on.
+type ListWidenings struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Digest        []byte                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"` // AllowWidening.digest
+	Values        [][]byte               `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty"` // for each, a keyed SHA-256 of the record, its Machine.ApprovalScope, the field and the value
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListWidenings) Reset() {
+	*x = ListWidenings{}
+	mi := &file_journal_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListWidenings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListWidenings) ProtoMessage() {}
+
+func (x *ListWidenings) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListWidenings.ProtoReflect.Descriptor instead.
+func (*ListWidenings) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ListWidenings) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
+func (x *ListWidenings) GetValues() [][]byte {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 type Account struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -3227,7 +3345,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_journal_proto_msgTypes[11]
+	mi := &file_journal_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3239,7 +3357,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[11]
+	mi := &file_journal_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3252,7 +3370,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{11}
+	return file_journal_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Account) GetNumber() string {
@@ -3295,7 +3413,7 @@ type PutKey struct {
 
 func (x *PutKey) Reset() {
 	*x = PutKey{}
-	mi := &file_journal_proto_msgTypes[12]
+	mi := &file_journal_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3307,7 +3425,7 @@ func (x *PutKey) String() string {
 func (*PutKey) ProtoMessage() {}
 
 func (x *PutKey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[12]
+	mi := &file_journal_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3320,7 +3438,7 @@ func (x *PutKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutKey.ProtoReflect.Descriptor instead.
 func (*PutKey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{12}
+	return file_journal_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PutKey) GetId() uint32 {
@@ -3353,7 +3471,7 @@ type KeepKey struct {
 
 func (x *KeepKey) Reset() {
 	*x = KeepKey{}
-	mi := &file_journal_proto_msgTypes[13]
+	mi := &file_journal_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3365,7 +3483,7 @@ func (x *KeepKey) String() string {
 func (*KeepKey) ProtoMessage() {}
 
 func (x *KeepKey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[13]
+	mi := &file_journal_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3378,7 +3496,7 @@ func (x *KeepKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepKey.ProtoReflect.Descriptor instead.
 func (*KeepKey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{13}
+	return file_journal_proto_rawDescGZIP(), []int{14}
 }
 
 type CreatePayment struct {
@@ -3405,7 +3523,7 @@ type CreatePayment struct {
 
 func (x *CreatePayment) Reset() {
 	*x = CreatePayment{}
-	mi := &file_journal_proto_msgTypes[14]
+	mi := &file_journal_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3417,7 +3535,7 @@ func (x *CreatePayment) String() string {
 func (*CreatePayment) ProtoMessage() {}
 
 func (x *CreatePayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[14]
+	mi := &file_journal_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3430,7 +3548,7 @@ func (x *CreatePayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreatePayment.ProtoReflect.Descriptor instead.
 func (*CreatePayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{14}
+	return file_journal_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CreatePayment) GetPaymentId() []byte {
@@ -3557,7 +3675,7 @@ type CancelPayment struct {
 
 func (x *CancelPayment) Reset() {
 	*x = CancelPayment{}
-	mi := &file_journal_proto_msgTypes[15]
+	mi := &file_journal_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3569,7 +3687,7 @@ func (x *CancelPayment) String() string {
 func (*CancelPayment) ProtoMessage() {}
 
 func (x *CancelPayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[15]
+	mi := &file_journal_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3582,7 +3700,7 @@ func (x *CancelPayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelPayment.ProtoReflect.Descriptor instead.
 func (*CancelPayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{15}
+	return file_journal_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CancelPayment) GetPaymentId() []byte {
@@ -3620,7 +3738,7 @@ type Deny struct {
 
 func (x *Deny) Reset() {
 	*x = Deny{}
-	mi := &file_journal_proto_msgTypes[16]
+	mi := &file_journal_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3632,7 +3750,7 @@ func (x *Deny) String() string {
 func (*Deny) ProtoMessage() {}
 
 func (x *Deny) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[16]
+	mi := &file_journal_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3645,7 +3763,7 @@ func (x *Deny) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deny.ProtoReflect.Descriptor instead.
 func (*Deny) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{16}
+	return file_journal_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Deny) GetPaymentId() []byte {
@@ -3722,7 +3840,7 @@ type Authorise struct {
 
 func (x *Authorise) Reset() {
 	*x = Authorise{}
-	mi := &file_journal_proto_msgTypes[17]
+	mi := &file_journal_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3734,7 +3852,7 @@ func (x *Authorise) String() string {
 func (*Authorise) ProtoMessage() {}
 
 func (x *Authorise) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[17]
+	mi := &file_journal_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3747,7 +3865,7 @@ func (x *Authorise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Authorise.ProtoReflect.Descriptor instead.
 func (*Authorise) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{17}
+	return file_journal_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Authorise) GetPaymentId() []byte {
@@ -3908,7 +4026,7 @@ type Proof struct {
 
 func (x *Proof) Reset() {
 	*x = Proof{}
-	mi := &file_journal_proto_msgTypes[18]
+	mi := &file_journal_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3920,7 +4038,7 @@ func (x *Proof) String() string {
 func (*Proof) ProtoMessage() {}
 
 func (x *Proof) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[18]
+	mi := &file_journal_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3933,7 +4051,7 @@ func (x *Proof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Proof.ProtoReflect.Descriptor instead.
 func (*Proof) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{18}
+	return file_journal_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Proof) GetFactor() Factor {
@@ -3991,7 +4109,7 @@ type NotSent struct {
 
 func (x *NotSent) Reset() {
 	*x = NotSent{}
-	mi := &file_journal_proto_msgTypes[19]
+	mi := &file_journal_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4003,7 +4121,7 @@ func (x *NotSent) String() string {
 func (*NotSent) ProtoMessage() {}
 
 func (x *NotSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[19]
+	mi := &file_journal_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4016,7 +4134,7 @@ func (x *NotSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotSent.ProtoReflect.Descriptor instead.
 func (*NotSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{19}
+	return file_journal_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *NotSent) GetPaymentId() []byte {
@@ -4064,7 +4182,7 @@ type Settle struct {
 
 func (x *Settle) Reset() {
 	*x = Settle{}
-	mi := &file_journal_proto_msgTypes[20]
+	mi := &file_journal_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4076,7 +4194,7 @@ func (x *Settle) String() string {
 func (*Settle) ProtoMessage() {}
 
 func (x *Settle) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[20]
+	mi := &file_journal_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4089,7 +4207,7 @@ func (x *Settle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settle.ProtoReflect.Descriptor instead.
 func (*Settle) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{20}
+	return file_journal_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Settle) GetPaymentId() []byte {
@@ -4167,7 +4285,7 @@ type RecordAnswer struct {
 
 func (x *RecordAnswer) Reset() {
 	*x = RecordAnswer{}
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4179,7 +4297,7 @@ func (x *RecordAnswer) String() string {
 func (*RecordAnswer) ProtoMessage() {}
 
 func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4192,7 +4310,7 @@ func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAnswer.ProtoReflect.Descriptor instead.
 func (*RecordAnswer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{21}
+	return file_journal_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RecordAnswer) GetPaymentId() []byte {
@@ -4234,7 +4352,7 @@ type Recheck struct {
 
 func (x *Recheck) Reset() {
 	*x = Recheck{}
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4246,7 +4364,7 @@ func (x *Recheck) String() string {
 func (*Recheck) ProtoMessage() {}
 
 func (x *Recheck) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4259,7 +4377,7 @@ func (x *Recheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recheck.ProtoReflect.Descriptor instead.
 func (*Recheck) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{22}
+	return file_journal_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Recheck) GetPaymentId() []byte {
@@ -4321,7 +4439,7 @@ type MarkInDoubt struct {
 
 func (x *MarkInDoubt) Reset() {
 	*x = MarkInDoubt{}
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4333,7 +4451,7 @@ func (x *MarkInDoubt) String() string {
 func (*MarkInDoubt) ProtoMessage() {}
 
 func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4346,7 +4464,7 @@ func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkInDoubt.ProtoReflect.Descriptor instead.
 func (*MarkInDoubt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{23}
+	return file_journal_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *MarkInDoubt) GetPaymentId() []byte {
@@ -4367,7 +4485,7 @@ type BeginReversal struct {
 
 func (x *BeginReversal) Reset() {
 	*x = BeginReversal{}
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4379,7 +4497,7 @@ func (x *BeginReversal) String() string {
 func (*BeginReversal) ProtoMessage() {}
 
 func (x *BeginReversal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4392,7 +4510,7 @@ func (x *BeginReversal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginReversal.ProtoReflect.Descriptor instead.
 func (*BeginReversal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{24}
+	return file_journal_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *BeginReversal) GetPaymentId() []byte {
@@ -4416,7 +4534,7 @@ type Reversed struct {
 
 func (x *Reversed) Reset() {
 	*x = Reversed{}
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4428,7 +4546,7 @@ func (x *Reversed) String() string {
 func (*Reversed) ProtoMessage() {}
 
 func (x *Reversed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4441,7 +4559,7 @@ func (x *Reversed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reversed.ProtoReflect.Descriptor instead.
 func (*Reversed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{25}
+	return file_journal_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Reversed) GetPaymentId() []byte {
@@ -4481,7 +4599,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4493,7 +4611,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4506,7 +4624,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{26}
+	return file_journal_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Expire) GetPaymentIds() [][]byte {
@@ -4534,7 +4652,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4546,7 +4664,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4559,7 +4677,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{27}
+	return file_journal_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Attempt) GetCustomer() uint64 {
@@ -4614,7 +4732,7 @@ type NoteFailures struct {
 
 func (x *NoteFailures) Reset() {
 	*x = NoteFailures{}
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4626,7 +4744,7 @@ func (x *NoteFailures) String() string {
 func (*NoteFailures) ProtoMessage() {}
 
 func (x *NoteFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4639,7 +4757,7 @@ func (x *NoteFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteFailures.ProtoReflect.Descriptor instead.
 func (*NoteFailures) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{28}
+	return file_journal_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *NoteFailures) GetFailures() []*Attempt {
@@ -4660,7 +4778,7 @@ type NoticesSent struct {
 
 func (x *NoticesSent) Reset() {
 	*x = NoticesSent{}
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4672,7 +4790,7 @@ func (x *NoticesSent) String() string {
 func (*NoticesSent) ProtoMessage() {}
 
 func (x *NoticesSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4685,7 +4803,7 @@ func (x *NoticesSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticesSent.ProtoReflect.Descriptor instead.
 func (*NoticesSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{29}
+	return file_journal_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *NoticesSent) GetQueue() uint32 {
@@ -4725,7 +4843,7 @@ type FactorPassed struct {
 
 func (x *FactorPassed) Reset() {
 	*x = FactorPassed{}
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4737,7 +4855,7 @@ func (x *FactorPassed) String() string {
 func (*FactorPassed) ProtoMessage() {}
 
 func (x *FactorPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4750,7 +4868,7 @@ func (x *FactorPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactorPassed.ProtoReflect.Descriptor instead.
 func (*FactorPassed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{30}
+	return file_journal_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FactorPassed) GetCustomer() uint64 {
@@ -4816,7 +4934,7 @@ type SignIn struct {
 
 func (x *SignIn) Reset() {
 	*x = SignIn{}
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4828,7 +4946,7 @@ func (x *SignIn) String() string {
 func (*SignIn) ProtoMessage() {}
 
 func (x *SignIn) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4841,7 +4959,7 @@ func (x *SignIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
 func (*SignIn) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{31}
+	return file_journal_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SignIn) GetCustomer() uint64 {
@@ -4881,7 +4999,7 @@ type ChangePassword struct {
 
 func (x *ChangePassword) Reset() {
 	*x = ChangePassword{}
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4893,7 +5011,7 @@ func (x *ChangePassword) String() string {
 func (*ChangePassword) ProtoMessage() {}
 
 func (x *ChangePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4906,7 +5024,7 @@ func (x *ChangePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePassword.ProtoReflect.Descriptor instead.
 func (*ChangePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{32}
+	return file_journal_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ChangePassword) GetCustomer() uint64 {
@@ -4961,7 +5079,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4973,7 +5091,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4986,7 +5104,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{33}
+	return file_journal_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ResetPassword) GetCustomer() uint64 {
@@ -5052,7 +5170,7 @@ type IssueResetCode struct {
 
 func (x *IssueResetCode) Reset() {
 	*x = IssueResetCode{}
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5064,7 +5182,7 @@ func (x *IssueResetCode) String() string {
 func (*IssueResetCode) ProtoMessage() {}
 
 func (x *IssueResetCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5077,7 +5195,7 @@ func (x *IssueResetCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueResetCode.ProtoReflect.Descriptor instead.
 func (*IssueResetCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{34}
+	return file_journal_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *IssueResetCode) GetCustomer() uint64 {
@@ -5129,7 +5247,7 @@ type ResetGuard struct {
 
 func (x *ResetGuard) Reset() {
 	*x = ResetGuard{}
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5141,7 +5259,7 @@ func (x *ResetGuard) String() string {
 func (*ResetGuard) ProtoMessage() {}
 
 func (x *ResetGuard) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5154,7 +5272,7 @@ func (x *ResetGuard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetGuard.ProtoReflect.Descriptor instead.
 func (*ResetGuard) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{35}
+	return file_journal_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ResetGuard) GetChangedMs() int64 {
@@ -5202,7 +5320,7 @@ type UnlockPassword struct {
 
 func (x *UnlockPassword) Reset() {
 	*x = UnlockPassword{}
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5214,7 +5332,7 @@ func (x *UnlockPassword) String() string {
 func (*UnlockPassword) ProtoMessage() {}
 
 func (x *UnlockPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5227,7 +5345,7 @@ func (x *UnlockPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPassword.ProtoReflect.Descriptor instead.
 func (*UnlockPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{36}
+	return file_journal_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *UnlockPassword) GetCustomer() uint64 {
@@ -5253,7 +5371,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5265,7 +5383,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5278,7 +5396,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{37}
+	return file_journal_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Freeze) GetCustomer() uint64 {
@@ -5335,7 +5453,7 @@ type RehashPassword struct {
 
 func (x *RehashPassword) Reset() {
 	*x = RehashPassword{}
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5347,7 +5465,7 @@ func (x *RehashPassword) String() string {
 func (*RehashPassword) ProtoMessage() {}
 
 func (x *RehashPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5360,7 +5478,7 @@ func (x *RehashPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RehashPassword.ProtoReflect.Descriptor instead.
 func (*RehashPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{38}
+	return file_journal_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RehashPassword) GetCustomer() uint64 {
@@ -5394,7 +5512,7 @@ type EndSession struct {
 
 func (x *EndSession) Reset() {
 	*x = EndSession{}
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5406,7 +5524,7 @@ func (x *EndSession) String() string {
 func (*EndSession) ProtoMessage() {}
 
 func (x *EndSession) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5419,7 +5537,7 @@ func (x *EndSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndSession.ProtoReflect.Descriptor instead.
 func (*EndSession) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{39}
+	return file_journal_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *EndSession) GetCustomer() uint64 {
@@ -5445,7 +5563,7 @@ type Unlock struct {
 
 func (x *Unlock) Reset() {
 	*x = Unlock{}
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5457,7 +5575,7 @@ func (x *Unlock) String() string {
 func (*Unlock) ProtoMessage() {}
 
 func (x *Unlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5470,7 +5588,7 @@ func (x *Unlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlock.ProtoReflect.Descriptor instead.
 func (*Unlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{40}
+	return file_journal_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Unlock) GetCustomer() uint64 {
@@ -5492,7 +5610,7 @@ type OutboxDone struct {
 
 func (x *OutboxDone) Reset() {
 	*x = OutboxDone{}
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5504,7 +5622,7 @@ func (x *OutboxDone) String() string {
 func (*OutboxDone) ProtoMessage() {}
 
 func (x *OutboxDone) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5517,7 +5635,7 @@ func (x *OutboxDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxDone.ProtoReflect.Descriptor instead.
 func (*OutboxDone) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{41}
+	return file_journal_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *OutboxDone) GetPartner() uint32 {
@@ -5554,7 +5672,7 @@ type ResendNotice struct {
 
 func (x *ResendNotice) Reset() {
 	*x = ResendNotice{}
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5566,7 +5684,7 @@ func (x *ResendNotice) String() string {
 func (*ResendNotice) ProtoMessage() {}
 
 func (x *ResendNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5579,7 +5697,7 @@ func (x *ResendNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendNotice.ProtoReflect.Descriptor instead.
 func (*ResendNotice) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{42}
+	return file_journal_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ResendNotice) GetPartner() uint32 {
@@ -5622,7 +5740,7 @@ type ResumeWebhooks struct {
 
 func (x *ResumeWebhooks) Reset() {
 	*x = ResumeWebhooks{}
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5634,7 +5752,7 @@ func (x *ResumeWebhooks) String() string {
 func (*ResumeWebhooks) ProtoMessage() {}
 
 func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5647,7 +5765,7 @@ func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWebhooks.ProtoReflect.Descriptor instead.
 func (*ResumeWebhooks) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{43}
+	return file_journal_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ResumeWebhooks) GetPartner() uint32 {
@@ -5691,7 +5809,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5703,7 +5821,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5716,7 +5834,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Prune) GetFinishedBeforeMs() int64 {
@@ -5774,7 +5892,7 @@ type Contradiction struct {
 
 func (x *Contradiction) Reset() {
 	*x = Contradiction{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5786,7 +5904,7 @@ func (x *Contradiction) String() string {
 func (*Contradiction) ProtoMessage() {}
 
 func (x *Contradiction) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5799,7 +5917,7 @@ func (x *Contradiction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contradiction.ProtoReflect.Descriptor instead.
 func (*Contradiction) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Contradiction) GetPaymentId() []byte {
@@ -5842,7 +5960,7 @@ type BumpEpoch struct {
 
 func (x *BumpEpoch) Reset() {
 	*x = BumpEpoch{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5854,7 +5972,7 @@ func (x *BumpEpoch) String() string {
 func (*BumpEpoch) ProtoMessage() {}
 
 func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5867,7 +5985,7 @@ func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BumpEpoch.ProtoReflect.Descriptor instead.
 func (*BumpEpoch) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *BumpEpoch) GetReferencesAbove() uint64 {
@@ -5903,7 +6021,7 @@ type RaiseReferenceRange struct {
 
 func (x *RaiseReferenceRange) Reset() {
 	*x = RaiseReferenceRange{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5915,7 +6033,7 @@ func (x *RaiseReferenceRange) String() string {
 func (*RaiseReferenceRange) ProtoMessage() {}
 
 func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5928,7 +6046,7 @@ func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseReferenceRange.ProtoReflect.Descriptor instead.
 func (*RaiseReferenceRange) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RaiseReferenceRange) GetRange() uint32 {
@@ -5965,7 +6083,7 @@ type PutAuthority struct {
 
 func (x *PutAuthority) Reset() {
 	*x = PutAuthority{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5977,7 +6095,7 @@ func (x *PutAuthority) String() string {
 func (*PutAuthority) ProtoMessage() {}
 
 func (x *PutAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5990,7 +6108,7 @@ func (x *PutAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAuthority.ProtoReflect.Descriptor instead.
 func (*PutAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *PutAuthority) GetId() uint32 {
@@ -6024,7 +6142,7 @@ type IssueFrom struct {
 
 func (x *IssueFrom) Reset() {
 	*x = IssueFrom{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6036,7 +6154,7 @@ func (x *IssueFrom) String() string {
 func (*IssueFrom) ProtoMessage() {}
 
 func (x *IssueFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6049,7 +6167,7 @@ func (x *IssueFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueFrom.ProtoReflect.Descriptor instead.
 func (*IssueFrom) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *IssueFrom) GetId() uint32 {
@@ -6069,7 +6187,7 @@ type DropAuthority struct {
 
 func (x *DropAuthority) Reset() {
 	*x = DropAuthority{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6081,7 +6199,7 @@ func (x *DropAuthority) String() string {
 func (*DropAuthority) ProtoMessage() {}
 
 func (x *DropAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6094,7 +6212,7 @@ func (x *DropAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuthority.ProtoReflect.Descriptor instead.
 func (*DropAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *DropAuthority) GetId() uint32 {
@@ -6118,7 +6236,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6130,7 +6248,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6143,7 +6261,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PutToken) GetId() []byte {
@@ -6194,7 +6312,7 @@ type Enrol struct {
 
 func (x *Enrol) Reset() {
 	*x = Enrol{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6206,7 +6324,7 @@ func (x *Enrol) String() string {
 func (*Enrol) ProtoMessage() {}
 
 func (x *Enrol) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6219,7 +6337,7 @@ func (x *Enrol) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrol.ProtoReflect.Descriptor instead.
 func (*Enrol) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Enrol) GetToken() []byte {
@@ -6255,7 +6373,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6267,7 +6385,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6280,7 +6398,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PutNode) GetNode() uint32 {
@@ -6314,7 +6432,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6326,7 +6444,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6339,7 +6457,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RemoveNode) GetNode() uint32 {
@@ -6370,7 +6488,7 @@ type PutWish struct {
 
 func (x *PutWish) Reset() {
 	*x = PutWish{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6382,7 +6500,7 @@ func (x *PutWish) String() string {
 func (*PutWish) ProtoMessage() {}
 
 func (x *PutWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6395,7 +6513,7 @@ func (x *PutWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWish.ProtoReflect.Descriptor instead.
 func (*PutWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PutWish) GetLever() Lever {
@@ -6466,7 +6584,7 @@ type ApproveWish struct {
 
 func (x *ApproveWish) Reset() {
 	*x = ApproveWish{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6478,7 +6596,7 @@ func (x *ApproveWish) String() string {
 func (*ApproveWish) ProtoMessage() {}
 
 func (x *ApproveWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6491,7 +6609,7 @@ func (x *ApproveWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveWish.ProtoReflect.Descriptor instead.
 func (*ApproveWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ApproveWish) GetLever() Lever {
@@ -6524,7 +6642,7 @@ type LapseWishes struct {
 
 func (x *LapseWishes) Reset() {
 	*x = LapseWishes{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6536,7 +6654,7 @@ func (x *LapseWishes) String() string {
 func (*LapseWishes) ProtoMessage() {}
 
 func (x *LapseWishes) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6549,7 +6667,7 @@ func (x *LapseWishes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LapseWishes.ProtoReflect.Descriptor instead.
 func (*LapseWishes) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 // DrainNode stops sending customers to a member, or resumes it.
@@ -6565,7 +6683,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6577,7 +6695,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6590,7 +6708,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *DrainNode) GetNode() uint32 {
@@ -6634,7 +6752,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6646,7 +6764,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6659,7 +6777,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Note) GetVerb() string {
@@ -6704,7 +6822,7 @@ type AddOperator struct {
 
 func (x *AddOperator) Reset() {
 	*x = AddOperator{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6716,7 +6834,7 @@ func (x *AddOperator) String() string {
 func (*AddOperator) ProtoMessage() {}
 
 func (x *AddOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6729,7 +6847,7 @@ func (x *AddOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddOperator.ProtoReflect.Descriptor instead.
 func (*AddOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *AddOperator) GetName() string {
@@ -6779,7 +6897,7 @@ type RemoveOperator struct {
 
 func (x *RemoveOperator) Reset() {
 	*x = RemoveOperator{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6791,7 +6909,7 @@ func (x *RemoveOperator) String() string {
 func (*RemoveOperator) ProtoMessage() {}
 
 func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6804,7 +6922,7 @@ func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOperator.ProtoReflect.Descriptor instead.
 func (*RemoveOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RemoveOperator) GetName() string {
@@ -6841,7 +6959,7 @@ type SetApprovalRule struct {
 
 func (x *SetApprovalRule) Reset() {
 	*x = SetApprovalRule{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6853,7 +6971,7 @@ func (x *SetApprovalRule) String() string {
 func (*SetApprovalRule) ProtoMessage() {}
 
 func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6866,7 +6984,7 @@ func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetApprovalRule.ProtoReflect.Descriptor instead.
 func (*SetApprovalRule) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SetApprovalRule) GetOn() bool {
@@ -6910,7 +7028,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6922,7 +7040,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6935,7 +7053,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DecideRequest) GetNumber() uint64 {
@@ -6979,7 +7097,7 @@ type SignOutOfConsole struct {
 
 func (x *SignOutOfConsole) Reset() {
 	*x = SignOutOfConsole{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6991,7 +7109,7 @@ func (x *SignOutOfConsole) String() string {
 func (*SignOutOfConsole) ProtoMessage() {}
 
 func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7004,7 +7122,7 @@ func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutOfConsole.ProtoReflect.Descriptor instead.
 func (*SignOutOfConsole) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SignOutOfConsole) GetToken() string {
@@ -7044,7 +7162,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7056,7 +7174,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7069,7 +7187,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 // NoteArchive records that the leader has opened an archive.
@@ -7083,7 +7201,7 @@ type NoteArchive struct {
 
 func (x *NoteArchive) Reset() {
 	*x = NoteArchive{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7095,7 +7213,7 @@ func (x *NoteArchive) String() string {
 func (*NoteArchive) ProtoMessage() {}
 
 func (x *NoteArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7108,7 +7226,7 @@ func (x *NoteArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteArchive.ProtoReflect.Descriptor instead.
 func (*NoteArchive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *NoteArchive) GetJournalId() uint64 {
@@ -7135,7 +7253,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7147,7 +7265,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7160,7 +7278,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -7182,7 +7300,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7194,7 +7312,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7207,7 +7325,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -7236,7 +7354,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7248,7 +7366,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7261,7 +7379,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -7289,7 +7407,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7301,7 +7419,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7314,7 +7432,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -7340,7 +7458,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7352,7 +7470,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7365,7 +7483,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -7408,7 +7526,7 @@ type RecordSeats struct {
 
 func (x *RecordSeats) Reset() {
 	*x = RecordSeats{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7420,7 +7538,7 @@ func (x *RecordSeats) String() string {
 func (*RecordSeats) ProtoMessage() {}
 
 func (x *RecordSeats) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7433,7 +7551,7 @@ func (x *RecordSeats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordSeats.ProtoReflect.Descriptor instead.
 func (*RecordSeats) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RecordSeats) GetLatencyMs() uint32 {
@@ -7476,7 +7594,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7488,7 +7606,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7501,7 +7619,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -7592,7 +7710,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7604,7 +7722,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7617,7 +7735,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -7648,7 +7766,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7660,7 +7778,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7673,7 +7791,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -7722,7 +7840,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7734,7 +7852,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7747,7 +7865,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -7828,7 +7946,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7840,7 +7958,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7853,7 +7971,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -7940,7 +8058,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7952,7 +8070,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7965,7 +8083,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -8016,7 +8134,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8028,7 +8146,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8041,7 +8159,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -8082,7 +8200,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8094,7 +8212,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8107,7 +8225,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -8178,7 +8296,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8190,7 +8308,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8203,7 +8321,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -8262,7 +8380,7 @@ type CloseManyContradictions struct {
 
 func (x *CloseManyContradictions) Reset() {
 	*x = CloseManyContradictions{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8274,7 +8392,7 @@ func (x *CloseManyContradictions) String() string {
 func (*CloseManyContradictions) ProtoMessage() {}
 
 func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8287,7 +8405,7 @@ func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseManyContradictions.ProtoReflect.Descriptor instead.
 func (*CloseManyContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *CloseManyContradictions) GetUntilMs() int64 {
@@ -8337,7 +8455,7 @@ type ReleaseHold struct {
 
 func (x *ReleaseHold) Reset() {
 	*x = ReleaseHold{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8349,7 +8467,7 @@ func (x *ReleaseHold) String() string {
 func (*ReleaseHold) ProtoMessage() {}
 
 func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8362,7 +8480,7 @@ func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseHold.ProtoReflect.Descriptor instead.
 func (*ReleaseHold) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ReleaseHold) GetReason() string {
@@ -8403,7 +8521,7 @@ type ResolveLost struct {
 
 func (x *ResolveLost) Reset() {
 	*x = ResolveLost{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8415,7 +8533,7 @@ func (x *ResolveLost) String() string {
 func (*ResolveLost) ProtoMessage() {}
 
 func (x *ResolveLost) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8428,7 +8546,7 @@ func (x *ResolveLost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveLost.ProtoReflect.Descriptor instead.
 func (*ResolveLost) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ResolveLost) GetPaymentIds() [][]byte {
@@ -8500,7 +8618,7 @@ type LostPayment struct {
 
 func (x *LostPayment) Reset() {
 	*x = LostPayment{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8512,7 +8630,7 @@ func (x *LostPayment) String() string {
 func (*LostPayment) ProtoMessage() {}
 
 func (x *LostPayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8525,7 +8643,7 @@ func (x *LostPayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostPayment.ProtoReflect.Descriptor instead.
 func (*LostPayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *LostPayment) GetBooking() *Difference {
@@ -8570,7 +8688,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8582,7 +8700,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8595,7 +8713,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Coverage) GetFromMs() int64 {
@@ -8650,7 +8768,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8662,7 +8780,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8675,7 +8793,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -8722,7 +8840,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8734,7 +8852,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8747,7 +8865,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -8808,7 +8926,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8820,7 +8938,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8833,7 +8951,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -8900,7 +9018,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8912,7 +9030,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8925,7 +9043,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -8983,7 +9101,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8995,7 +9113,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9008,7 +9126,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -9055,7 +9173,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9067,7 +9185,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9080,7 +9198,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -9136,7 +9254,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9148,7 +9266,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9161,7 +9279,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *BlockList) GetBlocks() []*ListedBlock {
@@ -9193,7 +9311,7 @@ type ListedBlock struct {
 
 func (x *ListedBlock) Reset() {
 	*x = ListedBlock{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9205,7 +9323,7 @@ func (x *ListedBlock) String() string {
 func (*ListedBlock) ProtoMessage() {}
 
 func (x *ListedBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9218,7 +9336,7 @@ func (x *ListedBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedBlock.ProtoReflect.Descriptor instead.
 func (*ListedBlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ListedBlock) GetNumber() uint64 {
@@ -9276,7 +9394,7 @@ type RemoveCustomer struct {
 
 func (x *RemoveCustomer) Reset() {
 	*x = RemoveCustomer{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9288,7 +9406,7 @@ func (x *RemoveCustomer) String() string {
 func (*RemoveCustomer) ProtoMessage() {}
 
 func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9301,7 +9419,7 @@ func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveCustomer.ProtoReflect.Descriptor instead.
 func (*RemoveCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RemoveCustomer) GetCustomer() uint64 {
@@ -9344,7 +9462,7 @@ type ReadmitCustomer struct {
 
 func (x *ReadmitCustomer) Reset() {
 	*x = ReadmitCustomer{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9356,7 +9474,7 @@ func (x *ReadmitCustomer) String() string {
 func (*ReadmitCustomer) ProtoMessage() {}
 
 func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9369,7 +9487,7 @@ func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitCustomer.ProtoReflect.Descriptor instead.
 func (*ReadmitCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ReadmitCustomer) GetCustomer() uint64 {
@@ -9408,13 +9526,14 @@ type RecoverCustomer struct {
 	Reason         string                 `protobuf:"bytes,10,opt,name=reason,proto3" json:"reason,omitempty"`
 	Operator       string                 `protobuf:"bytes,11,opt,name=operator,proto3" json:"operator,omitempty"`
 	UnblockNumber  uint64                 `protobuf:"varint,20,opt,name=unblock_number,json=unblockNumber,proto3" json:"unblock_number,omitempty"` // ends the block with this number; instead of unblock_ms
+	PhoneOnly      bool                   `protobuf:"varint,21,opt,name=phone_only,json=phoneOnly,proto3" json:"phone_only,omitempty"`             // only replaces or confirms a phone number that is in doubt. From Batch.version 25 on.
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9426,7 +9545,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9439,7 +9558,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -9526,6 +9645,13 @@ func (x *RecoverCustomer) GetUnblockNumber() uint64 {
 	return 0
 }
 
+func (x *RecoverCustomer) GetPhoneOnly() bool {
+	if x != nil {
+		return x.PhoneOnly
+	}
+	return false
+}
+
 // Reseal replaces a sealed secret by the same secret sealed under another key-encryption key.
 type Reseal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9539,7 +9665,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9551,7 +9677,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9564,7 +9690,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -9612,7 +9738,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9624,7 +9750,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9637,7 +9763,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -9693,7 +9819,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9705,7 +9831,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9718,7 +9844,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -9760,7 +9886,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9772,7 +9898,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9785,7 +9911,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -9863,7 +9989,7 @@ type AllowImport struct {
 
 func (x *AllowImport) Reset() {
 	*x = AllowImport{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9875,7 +10001,7 @@ func (x *AllowImport) String() string {
 func (*AllowImport) ProtoMessage() {}
 
 func (x *AllowImport) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9888,7 +10014,7 @@ func (x *AllowImport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowImport.ProtoReflect.Descriptor instead.
 func (*AllowImport) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *AllowImport) GetFile() []byte {
@@ -9925,7 +10051,7 @@ type ImportMandates struct {
 
 func (x *ImportMandates) Reset() {
 	*x = ImportMandates{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9937,7 +10063,7 @@ func (x *ImportMandates) String() string {
 func (*ImportMandates) ProtoMessage() {}
 
 func (x *ImportMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9950,7 +10076,7 @@ func (x *ImportMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMandates.ProtoReflect.Descriptor instead.
 func (*ImportMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ImportMandates) GetFile() []byte {
@@ -10005,7 +10131,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10017,7 +10143,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10030,7 +10156,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Agreement) GetNumber() string {
@@ -10143,7 +10269,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10155,7 +10281,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10168,7 +10294,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -10207,7 +10333,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10219,7 +10345,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10232,7 +10358,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -10286,7 +10412,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10298,7 +10424,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10311,7 +10437,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{107}
+	return file_journal_proto_rawDescGZIP(), []int{108}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -10338,7 +10464,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10350,7 +10476,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10363,7 +10489,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{108}
+	return file_journal_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -10482,7 +10608,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10494,7 +10620,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10507,7 +10633,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{109}
+	return file_journal_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -10580,7 +10706,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10592,7 +10718,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10605,7 +10731,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{110}
+	return file_journal_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -10655,7 +10781,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10667,7 +10793,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10680,7 +10806,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{111}
+	return file_journal_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -10725,7 +10851,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10737,7 +10863,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10750,7 +10876,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{112}
+	return file_journal_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -10807,7 +10933,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10819,7 +10945,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10832,7 +10958,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{113}
+	return file_journal_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Plan) GetName() string {
@@ -10918,7 +11044,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10930,7 +11056,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10943,7 +11069,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{114}
+	return file_journal_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -10990,7 +11116,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11002,7 +11128,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11015,7 +11141,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{115}
+	return file_journal_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -11078,7 +11204,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11090,7 +11216,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11103,7 +11229,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{116}
+	return file_journal_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -11132,7 +11258,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11144,7 +11270,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11157,7 +11283,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{117}
+	return file_journal_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -11197,7 +11323,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11209,7 +11335,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11222,7 +11348,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{118}
+	return file_journal_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -11284,7 +11410,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11296,7 +11422,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11309,7 +11435,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{119}
+	return file_journal_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -11339,7 +11465,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[120]
+	mi := &file_journal_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11351,7 +11477,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[120]
+	mi := &file_journal_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11364,7 +11490,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{120}
+	return file_journal_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -11408,7 +11534,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[121]
+	mi := &file_journal_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11420,7 +11546,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[121]
+	mi := &file_journal_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11433,7 +11559,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{121}
+	return file_journal_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -11477,7 +11603,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[122]
+	mi := &file_journal_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11489,7 +11615,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[122]
+	mi := &file_journal_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11502,7 +11628,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{122}
+	return file_journal_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -11544,7 +11670,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[123]
+	mi := &file_journal_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11556,7 +11682,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[123]
+	mi := &file_journal_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11569,7 +11695,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{123}
+	return file_journal_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -11597,7 +11723,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[124]
+	mi := &file_journal_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11609,7 +11735,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[124]
+	mi := &file_journal_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11622,7 +11748,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{124}
+	return file_journal_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -11652,7 +11778,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[125]
+	mi := &file_journal_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11664,7 +11790,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[125]
+	mi := &file_journal_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11677,7 +11803,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{125}
+	return file_journal_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -11731,7 +11857,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[126]
+	mi := &file_journal_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11743,7 +11869,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[126]
+	mi := &file_journal_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11756,7 +11882,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{126}
+	return file_journal_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -11818,7 +11944,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
 	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\x12&\n" +
-	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xfc7\n" +
+	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xc68\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -11914,7 +12040,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fconsent_mandate\x18e \x01(\v2\x1f.netbank.journal.ConsentMandateH\x00R\x0econsentMandate\x12N\n" +
 	"\x10activate_mandate\x18\x8c\x01 \x01(\v2 .netbank.journal.ActivateMandateH\x00R\x0factivateMandate\x12B\n" +
 	"\fallow_import\x18\xd3\x01 \x01(\v2\x1c.netbank.journal.AllowImportH\x00R\vallowImport\x12H\n" +
-	"\x0eallow_widening\x18\xe6\x01 \x01(\v2\x1e.netbank.journal.AllowWideningH\x00R\rallowWidening\x12K\n" +
+	"\x0eallow_widening\x18\xe6\x01 \x01(\v2\x1e.netbank.journal.AllowWideningH\x00R\rallowWidening\x12H\n" +
+	"\x0elist_widenings\x18\xe7\x01 \x01(\v2\x1e.netbank.journal.ListWideningsH\x00R\rlistWidenings\x12K\n" +
 	"\x0fimport_mandates\x18\xd4\x01 \x01(\v2\x1f.netbank.journal.ImportMandatesH\x00R\x0eimportMandates\x12G\n" +
 	"\x0erevoke_mandate\x18f \x01(\v2\x1e.netbank.journal.RevokeMandateH\x00R\rrevokeMandate\x12J\n" +
 	"\x0fexpire_mandates\x18g \x01(\v2\x1f.netbank.journal.ExpireMandatesH\x00R\x0eexpireMandates\x124\n" +
@@ -11994,7 +12121,7 @@ const file_journal_proto_rawDesc = "" +
 	"\tunchanged\x18\x19 \x01(\rH\x00R\tunchanged\x88\x01\x01\x12/\n" +
 	"\x04line\x18\x1a \x01(\v2\x1b.netbank.journal.ImportLineR\x04lineB\f\n" +
 	"\n" +
-	"_unchanged\"\xca\x01\n" +
+	"_unchanged\"\x8f\x02\n" +
 	"\n" +
 	"ImportLine\x12\x12\n" +
 	"\x04base\x18\x01 \x01(\fR\x04base\x12\x16\n" +
@@ -12003,7 +12130,10 @@ const file_journal_proto_rawDesc = "" +
 	"\bapproval\x18\x05 \x01(\fR\bapproval\x12\x1a\n" +
 	"\boperator\x18\x06 \x01(\tR\boperator\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x1b\n" +
-	"\tfeed_only\x18\b \x01(\bR\bfeedOnly\"\xf1\x01\n" +
+	"\tfeed_only\x18\b \x01(\bR\bfeedOnly\x12\x18\n" +
+	"\apartial\x18\t \x01(\bR\apartial\x12)\n" +
+	"\x10unknown_password\x18\n" +
+	" \x01(\bR\x0funknownPassword\"\xa0\x02\n" +
 	"\rImportHistory\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x129\n" +
 	"\x06former\x18\x02 \x03(\v2!.netbank.journal.FormerCredentialR\x06former\x12\x18\n" +
@@ -12014,23 +12144,30 @@ const file_journal_proto_rawDesc = "" +
 	"reassigned\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x06 \x01(\rR\n" +
-	"incomplete\"\x8d\x01\n" +
+	"incomplete\x12-\n" +
+	"\x12awaits_fingerprint\x18\a \x01(\bR\x11awaitsFingerprint\"\xaa\x01\n" +
 	"\x10FormerCredential\x12/\n" +
 	"\x06secret\x18\x01 \x01(\x0e2\x17.netbank.journal.SecretR\x06secret\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
 	"\arevoked\x18\x03 \x01(\bR\arevoked\x12\x18\n" +
-	"\aassumed\x18\x04 \x01(\bR\aassumed\"\xc3\x01\n" +
+	"\aassumed\x18\x04 \x01(\bR\aassumed\x12\x1b\n" +
+	"\tleft_file\x18\x05 \x01(\bR\bleftFile\"\xdb\x01\n" +
 	"\rAllowWidening\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\fR\x06digest\x12\x1a\n" +
 	"\bpartners\x18\x02 \x01(\bR\bpartners\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\rR\x05count\x124\n" +
 	"\x05shown\x18\x04 \x03(\v2\x1e.netbank.journal.WidenedRecordR\x05shown\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x06 \x01(\tR\boperator\"O\n" +
+	"\boperator\x18\x06 \x01(\tR\boperator\x12\x16\n" +
+	"\x06listed\x18\a \x01(\bR\x06listed\"e\n" +
 	"\rWidenedRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x12\n" +
-	"\x04text\x18\x03 \x01(\tR\x04text\"g\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\x12\x14\n" +
+	"\x05scope\x18\x04 \x01(\x06R\x05scope\"?\n" +
+	"\rListWidenings\x12\x16\n" +
+	"\x06digest\x18\x01 \x01(\fR\x06digest\x12\x16\n" +
+	"\x06values\x18\x02 \x03(\fR\x06values\"g\n" +
 	"\aAccount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\x12\x14\n" +
@@ -12555,7 +12692,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fReadmitCustomer\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x03 \x01(\tR\boperator\"\x9b\x03\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\"\xba\x03\n" +
 	"\x0fRecoverCustomer\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12'\n" +
@@ -12572,7 +12709,9 @@ const file_journal_proto_rawDesc = "" +
 	"\x06reason\x18\n" +
 	" \x01(\tR\x06reason\x12\x1a\n" +
 	"\boperator\x18\v \x01(\tR\boperator\x12%\n" +
-	"\x0eunblock_number\x18\x14 \x01(\x04R\runblockNumber\"}\n" +
+	"\x0eunblock_number\x18\x14 \x01(\x04R\runblockNumber\x12\x1d\n" +
+	"\n" +
+	"phone_only\x18\x15 \x01(\bR\tphoneOnly\"}\n" +
 	"\x06Reseal\x12/\n" +
 	"\x06secret\x18\x01 \x01(\x0e2\x17.netbank.journal.SecretR\x06secret\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x1a\n" +
@@ -12852,7 +12991,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 127)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 128)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(Person)(0),                     // 1: netbank.journal.Person
@@ -12874,284 +13013,286 @@ var file_journal_proto_goTypes = []any{
 	(*FormerCredential)(nil),        // 17: netbank.journal.FormerCredential
 	(*AllowWidening)(nil),           // 18: netbank.journal.AllowWidening
 	(*WidenedRecord)(nil),           // 19: netbank.journal.WidenedRecord
-	(*Account)(nil),                 // 20: netbank.journal.Account
-	(*PutKey)(nil),                  // 21: netbank.journal.PutKey
-	(*KeepKey)(nil),                 // 22: netbank.journal.KeepKey
-	(*CreatePayment)(nil),           // 23: netbank.journal.CreatePayment
-	(*CancelPayment)(nil),           // 24: netbank.journal.CancelPayment
-	(*Deny)(nil),                    // 25: netbank.journal.Deny
-	(*Authorise)(nil),               // 26: netbank.journal.Authorise
-	(*Proof)(nil),                   // 27: netbank.journal.Proof
-	(*NotSent)(nil),                 // 28: netbank.journal.NotSent
-	(*Settle)(nil),                  // 29: netbank.journal.Settle
-	(*RecordAnswer)(nil),            // 30: netbank.journal.RecordAnswer
-	(*Recheck)(nil),                 // 31: netbank.journal.Recheck
-	(*MarkInDoubt)(nil),             // 32: netbank.journal.MarkInDoubt
-	(*BeginReversal)(nil),           // 33: netbank.journal.BeginReversal
-	(*Reversed)(nil),                // 34: netbank.journal.Reversed
-	(*Expire)(nil),                  // 35: netbank.journal.Expire
-	(*Attempt)(nil),                 // 36: netbank.journal.Attempt
-	(*NoteFailures)(nil),            // 37: netbank.journal.NoteFailures
-	(*NoticesSent)(nil),             // 38: netbank.journal.NoticesSent
-	(*FactorPassed)(nil),            // 39: netbank.journal.FactorPassed
-	(*SignIn)(nil),                  // 40: netbank.journal.SignIn
-	(*ChangePassword)(nil),          // 41: netbank.journal.ChangePassword
-	(*ResetPassword)(nil),           // 42: netbank.journal.ResetPassword
-	(*IssueResetCode)(nil),          // 43: netbank.journal.IssueResetCode
-	(*ResetGuard)(nil),              // 44: netbank.journal.ResetGuard
-	(*UnlockPassword)(nil),          // 45: netbank.journal.UnlockPassword
-	(*Freeze)(nil),                  // 46: netbank.journal.Freeze
-	(*RehashPassword)(nil),          // 47: netbank.journal.RehashPassword
-	(*EndSession)(nil),              // 48: netbank.journal.EndSession
-	(*Unlock)(nil),                  // 49: netbank.journal.Unlock
-	(*OutboxDone)(nil),              // 50: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),            // 51: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),          // 52: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),                   // 53: netbank.journal.Prune
-	(*Contradiction)(nil),           // 54: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),               // 55: netbank.journal.BumpEpoch
-	(*RaiseReferenceRange)(nil),     // 56: netbank.journal.RaiseReferenceRange
-	(*PutAuthority)(nil),            // 57: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),               // 58: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),           // 59: netbank.journal.DropAuthority
-	(*PutToken)(nil),                // 60: netbank.journal.PutToken
-	(*Enrol)(nil),                   // 61: netbank.journal.Enrol
-	(*PutNode)(nil),                 // 62: netbank.journal.PutNode
-	(*RemoveNode)(nil),              // 63: netbank.journal.RemoveNode
-	(*PutWish)(nil),                 // 64: netbank.journal.PutWish
-	(*ApproveWish)(nil),             // 65: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),             // 66: netbank.journal.LapseWishes
-	(*DrainNode)(nil),               // 67: netbank.journal.DrainNode
-	(*Note)(nil),                    // 68: netbank.journal.Note
-	(*AddOperator)(nil),             // 69: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),          // 70: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),         // 71: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),           // 72: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),        // 73: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),              // 74: netbank.journal.NoteBackup
-	(*NoteArchive)(nil),             // 75: netbank.journal.NoteArchive
-	(*Arrive)(nil),                  // 76: netbank.journal.Arrive
-	(*Enter)(nil),                   // 77: netbank.journal.Enter
-	(*MoveLine)(nil),                // 78: netbank.journal.MoveLine
-	(*FindLimit)(nil),               // 79: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),       // 80: netbank.journal.RecordCoreProfile
-	(*RecordSeats)(nil),             // 81: netbank.journal.RecordSeats
-	(*PutPolicy)(nil),               // 82: netbank.journal.PutPolicy
-	(*Weight)(nil),                  // 83: netbank.journal.Weight
-	(*SendCode)(nil),                // 84: netbank.journal.SendCode
-	(*PutPasskey)(nil),              // 85: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),         // 86: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),             // 87: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),            // 88: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),         // 89: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil),     // 90: netbank.journal.CloseContradictions
-	(*CloseManyContradictions)(nil), // 91: netbank.journal.CloseManyContradictions
-	(*ReleaseHold)(nil),             // 92: netbank.journal.ReleaseHold
-	(*ResolveLost)(nil),             // 93: netbank.journal.ResolveLost
-	(*LostPayment)(nil),             // 94: netbank.journal.LostPayment
-	(*Coverage)(nil),                // 95: netbank.journal.Coverage
-	(*ListDifferences)(nil),         // 96: netbank.journal.ListDifferences
-	(*Difference)(nil),              // 97: netbank.journal.Difference
-	(*Reconciled)(nil),              // 98: netbank.journal.Reconciled
-	(*Resolve)(nil),                 // 99: netbank.journal.Resolve
-	(*ApproveResolution)(nil),       // 100: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),           // 101: netbank.journal.BlockCustomer
-	(*BlockList)(nil),               // 102: netbank.journal.BlockList
-	(*ListedBlock)(nil),             // 103: netbank.journal.ListedBlock
-	(*RemoveCustomer)(nil),          // 104: netbank.journal.RemoveCustomer
-	(*ReadmitCustomer)(nil),         // 105: netbank.journal.ReadmitCustomer
-	(*RecoverCustomer)(nil),         // 106: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 107: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 108: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 109: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 110: netbank.journal.ConsentMandate
-	(*AllowImport)(nil),             // 111: netbank.journal.AllowImport
-	(*ImportMandates)(nil),          // 112: netbank.journal.ImportMandates
-	(*Agreement)(nil),               // 113: netbank.journal.Agreement
-	(*ActivateMandate)(nil),         // 114: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 115: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 116: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 117: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 118: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 119: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 120: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 121: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 122: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 123: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 124: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 125: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 126: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 127: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 128: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 129: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 130: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 131: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 132: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 133: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 134: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 135: netbank.journal.RecordMinute
+	(*ListWidenings)(nil),           // 20: netbank.journal.ListWidenings
+	(*Account)(nil),                 // 21: netbank.journal.Account
+	(*PutKey)(nil),                  // 22: netbank.journal.PutKey
+	(*KeepKey)(nil),                 // 23: netbank.journal.KeepKey
+	(*CreatePayment)(nil),           // 24: netbank.journal.CreatePayment
+	(*CancelPayment)(nil),           // 25: netbank.journal.CancelPayment
+	(*Deny)(nil),                    // 26: netbank.journal.Deny
+	(*Authorise)(nil),               // 27: netbank.journal.Authorise
+	(*Proof)(nil),                   // 28: netbank.journal.Proof
+	(*NotSent)(nil),                 // 29: netbank.journal.NotSent
+	(*Settle)(nil),                  // 30: netbank.journal.Settle
+	(*RecordAnswer)(nil),            // 31: netbank.journal.RecordAnswer
+	(*Recheck)(nil),                 // 32: netbank.journal.Recheck
+	(*MarkInDoubt)(nil),             // 33: netbank.journal.MarkInDoubt
+	(*BeginReversal)(nil),           // 34: netbank.journal.BeginReversal
+	(*Reversed)(nil),                // 35: netbank.journal.Reversed
+	(*Expire)(nil),                  // 36: netbank.journal.Expire
+	(*Attempt)(nil),                 // 37: netbank.journal.Attempt
+	(*NoteFailures)(nil),            // 38: netbank.journal.NoteFailures
+	(*NoticesSent)(nil),             // 39: netbank.journal.NoticesSent
+	(*FactorPassed)(nil),            // 40: netbank.journal.FactorPassed
+	(*SignIn)(nil),                  // 41: netbank.journal.SignIn
+	(*ChangePassword)(nil),          // 42: netbank.journal.ChangePassword
+	(*ResetPassword)(nil),           // 43: netbank.journal.ResetPassword
+	(*IssueResetCode)(nil),          // 44: netbank.journal.IssueResetCode
+	(*ResetGuard)(nil),              // 45: netbank.journal.ResetGuard
+	(*UnlockPassword)(nil),          // 46: netbank.journal.UnlockPassword
+	(*Freeze)(nil),                  // 47: netbank.journal.Freeze
+	(*RehashPassword)(nil),          // 48: netbank.journal.RehashPassword
+	(*EndSession)(nil),              // 49: netbank.journal.EndSession
+	(*Unlock)(nil),                  // 50: netbank.journal.Unlock
+	(*OutboxDone)(nil),              // 51: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),            // 52: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),          // 53: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),                   // 54: netbank.journal.Prune
+	(*Contradiction)(nil),           // 55: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),               // 56: netbank.journal.BumpEpoch
+	(*RaiseReferenceRange)(nil),     // 57: netbank.journal.RaiseReferenceRange
+	(*PutAuthority)(nil),            // 58: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),               // 59: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),           // 60: netbank.journal.DropAuthority
+	(*PutToken)(nil),                // 61: netbank.journal.PutToken
+	(*Enrol)(nil),                   // 62: netbank.journal.Enrol
+	(*PutNode)(nil),                 // 63: netbank.journal.PutNode
+	(*RemoveNode)(nil),              // 64: netbank.journal.RemoveNode
+	(*PutWish)(nil),                 // 65: netbank.journal.PutWish
+	(*ApproveWish)(nil),             // 66: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),             // 67: netbank.journal.LapseWishes
+	(*DrainNode)(nil),               // 68: netbank.journal.DrainNode
+	(*Note)(nil),                    // 69: netbank.journal.Note
+	(*AddOperator)(nil),             // 70: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),          // 71: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),         // 72: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),           // 73: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),        // 74: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),              // 75: netbank.journal.NoteBackup
+	(*NoteArchive)(nil),             // 76: netbank.journal.NoteArchive
+	(*Arrive)(nil),                  // 77: netbank.journal.Arrive
+	(*Enter)(nil),                   // 78: netbank.journal.Enter
+	(*MoveLine)(nil),                // 79: netbank.journal.MoveLine
+	(*FindLimit)(nil),               // 80: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),       // 81: netbank.journal.RecordCoreProfile
+	(*RecordSeats)(nil),             // 82: netbank.journal.RecordSeats
+	(*PutPolicy)(nil),               // 83: netbank.journal.PutPolicy
+	(*Weight)(nil),                  // 84: netbank.journal.Weight
+	(*SendCode)(nil),                // 85: netbank.journal.SendCode
+	(*PutPasskey)(nil),              // 86: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),         // 87: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),             // 88: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),            // 89: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),         // 90: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil),     // 91: netbank.journal.CloseContradictions
+	(*CloseManyContradictions)(nil), // 92: netbank.journal.CloseManyContradictions
+	(*ReleaseHold)(nil),             // 93: netbank.journal.ReleaseHold
+	(*ResolveLost)(nil),             // 94: netbank.journal.ResolveLost
+	(*LostPayment)(nil),             // 95: netbank.journal.LostPayment
+	(*Coverage)(nil),                // 96: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 97: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 98: netbank.journal.Difference
+	(*Reconciled)(nil),              // 99: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 100: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 101: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 102: netbank.journal.BlockCustomer
+	(*BlockList)(nil),               // 103: netbank.journal.BlockList
+	(*ListedBlock)(nil),             // 104: netbank.journal.ListedBlock
+	(*RemoveCustomer)(nil),          // 105: netbank.journal.RemoveCustomer
+	(*ReadmitCustomer)(nil),         // 106: netbank.journal.ReadmitCustomer
+	(*RecoverCustomer)(nil),         // 107: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 108: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 109: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 110: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 111: netbank.journal.ConsentMandate
+	(*AllowImport)(nil),             // 112: netbank.journal.AllowImport
+	(*ImportMandates)(nil),          // 113: netbank.journal.ImportMandates
+	(*Agreement)(nil),               // 114: netbank.journal.Agreement
+	(*ActivateMandate)(nil),         // 115: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 116: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 117: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 118: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 119: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 120: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 121: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 122: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 123: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 124: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 125: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 126: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 127: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 128: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 129: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 130: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 131: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 132: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 133: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 134: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 135: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 136: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
 	11,  // 1: netbank.journal.Command.put_partner:type_name -> netbank.journal.PutPartner
 	12,  // 2: netbank.journal.Command.lock_partner:type_name -> netbank.journal.LockPartner
 	14,  // 3: netbank.journal.Command.put_customer:type_name -> netbank.journal.PutCustomer
-	21,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
-	22,  // 5: netbank.journal.Command.keep_key:type_name -> netbank.journal.KeepKey
-	23,  // 6: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
-	24,  // 7: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
-	26,  // 8: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
-	28,  // 9: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
-	29,  // 10: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
-	32,  // 11: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
-	33,  // 12: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
-	34,  // 13: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
-	35,  // 14: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
-	36,  // 15: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
-	37,  // 16: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
-	38,  // 17: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
-	40,  // 18: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	48,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	49,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	50,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	53,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	54,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	55,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
-	56,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
-	39,  // 26: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	57,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	58,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	59,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	60,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	61,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	62,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	63,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	64,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	65,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	66,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	67,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	68,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	69,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	70,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	71,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	72,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	73,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	76,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	77,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	80,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	81,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
-	78,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	79,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	84,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	85,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	87,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	88,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	89,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	42,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
-	43,  // 56: netbank.journal.Command.issue_reset_code:type_name -> netbank.journal.IssueResetCode
-	45,  // 57: netbank.journal.Command.unlock_password:type_name -> netbank.journal.UnlockPassword
-	46,  // 58: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
-	41,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	82,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	90,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	101, // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	106, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	104, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
-	105, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
-	107, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	30,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	31,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	96,  // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	98,  // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	92,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	93,  // 72: netbank.journal.Command.resolve_lost:type_name -> netbank.journal.ResolveLost
-	25,  // 73: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
-	91,  // 74: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	99,  // 75: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	100, // 76: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	108, // 77: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	110, // 78: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	114, // 79: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	111, // 80: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
+	22,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
+	23,  // 5: netbank.journal.Command.keep_key:type_name -> netbank.journal.KeepKey
+	24,  // 6: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
+	25,  // 7: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
+	27,  // 8: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
+	29,  // 9: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
+	30,  // 10: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
+	33,  // 11: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
+	34,  // 12: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
+	35,  // 13: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
+	36,  // 14: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
+	37,  // 15: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
+	38,  // 16: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
+	39,  // 17: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
+	41,  // 18: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
+	49,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	50,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	51,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	54,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	55,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	56,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	57,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
+	40,  // 26: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
+	58,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	59,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	60,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	61,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	62,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	63,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	64,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	65,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	66,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	67,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	68,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	69,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	70,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	71,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	72,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	73,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	74,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	77,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	78,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	81,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	82,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
+	79,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	80,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	85,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	86,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	88,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	89,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	90,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	43,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
+	44,  // 56: netbank.journal.Command.issue_reset_code:type_name -> netbank.journal.IssueResetCode
+	46,  // 57: netbank.journal.Command.unlock_password:type_name -> netbank.journal.UnlockPassword
+	47,  // 58: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	42,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	83,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	91,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	102, // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	107, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	105, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
+	106, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
+	108, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	31,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	32,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	97,  // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	99,  // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	93,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	94,  // 72: netbank.journal.Command.resolve_lost:type_name -> netbank.journal.ResolveLost
+	26,  // 73: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
+	92,  // 74: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	100, // 75: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	101, // 76: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	109, // 77: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	111, // 78: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	115, // 79: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	112, // 80: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
 	18,  // 81: netbank.journal.Command.allow_widening:type_name -> netbank.journal.AllowWidening
-	112, // 82: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
-	115, // 83: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	116, // 84: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	117, // 85: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	118, // 86: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	119, // 87: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	121, // 88: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	132, // 89: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	133, // 90: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	135, // 91: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	123, // 92: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	124, // 93: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	125, // 94: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	126, // 95: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	127, // 96: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	129, // 97: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	130, // 98: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	131, // 99: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	74,  // 100: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	75,  // 101: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	51,  // 102: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	52,  // 103: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	47,  // 104: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	86,  // 105: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 106: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 107: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 108: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
-	20,  // 109: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 110: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	15,  // 111: netbank.journal.PutCustomer.line:type_name -> netbank.journal.ImportLine
-	17,  // 112: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
-	1,   // 113: netbank.journal.ImportHistory.person:type_name -> netbank.journal.Person
-	8,   // 114: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
-	19,  // 115: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
-	2,   // 116: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
-	2,   // 117: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 118: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 119: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 120: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 121: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 122: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	36,  // 123: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	2,   // 124: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	86,  // 125: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	2,   // 126: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
-	27,  // 127: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
-	5,   // 128: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 129: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 130: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 131: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 132: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 133: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	83,  // 134: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	27,  // 135: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	27,  // 136: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	27,  // 137: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	97,  // 138: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
-	97,  // 139: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	97,  // 140: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
-	95,  // 141: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	103, // 142: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
-	8,   // 143: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	23,  // 144: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	109, // 145: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	27,  // 146: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	113, // 147: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
-	27,  // 148: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	120, // 149: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	83,  // 150: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	122, // 151: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	122, // 152: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	128, // 153: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	134, // 154: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	155, // [155:155] is the sub-list for method output_type
-	155, // [155:155] is the sub-list for method input_type
-	155, // [155:155] is the sub-list for extension type_name
-	155, // [155:155] is the sub-list for extension extendee
-	0,   // [0:155] is the sub-list for field type_name
+	20,  // 82: netbank.journal.Command.list_widenings:type_name -> netbank.journal.ListWidenings
+	113, // 83: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
+	116, // 84: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	117, // 85: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	118, // 86: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	119, // 87: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	120, // 88: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	122, // 89: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	133, // 90: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	134, // 91: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	136, // 92: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	124, // 93: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	125, // 94: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	126, // 95: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	127, // 96: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	128, // 97: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	130, // 98: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	131, // 99: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	132, // 100: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	75,  // 101: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	76,  // 102: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	52,  // 103: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	53,  // 104: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	48,  // 105: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	87,  // 106: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 107: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 108: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 109: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
+	21,  // 110: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 111: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	15,  // 112: netbank.journal.PutCustomer.line:type_name -> netbank.journal.ImportLine
+	17,  // 113: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
+	1,   // 114: netbank.journal.ImportHistory.person:type_name -> netbank.journal.Person
+	8,   // 115: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
+	19,  // 116: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
+	2,   // 117: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
+	2,   // 118: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 119: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 120: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 121: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 122: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 123: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	37,  // 124: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	2,   // 125: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	87,  // 126: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	2,   // 127: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
+	28,  // 128: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
+	5,   // 129: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 130: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 131: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 132: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 133: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 134: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	84,  // 135: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	28,  // 136: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	28,  // 137: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	28,  // 138: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	98,  // 139: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
+	98,  // 140: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	98,  // 141: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
+	96,  // 142: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	104, // 143: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
+	8,   // 144: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	24,  // 145: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	110, // 146: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	28,  // 147: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	114, // 148: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
+	28,  // 149: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	121, // 150: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	84,  // 151: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	123, // 152: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	123, // 153: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	129, // 154: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	135, // 155: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	156, // [156:156] is the sub-list for method output_type
+	156, // [156:156] is the sub-list for method input_type
+	156, // [156:156] is the sub-list for extension type_name
+	156, // [156:156] is the sub-list for extension extendee
+	0,   // [0:156] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -13241,6 +13382,7 @@ func file_journal_proto_init() {
 		(*Command_ActivateMandate)(nil),
 		(*Command_AllowImport)(nil),
 		(*Command_AllowWidening)(nil),
+		(*Command_ListWidenings)(nil),
 		(*Command_ImportMandates)(nil),
 		(*Command_RevokeMandate)(nil),
 		(*Command_ExpireMandates)(nil),
@@ -13267,15 +13409,15 @@ func file_journal_proto_init() {
 		(*Command_SignInByPasskey)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[73].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[110].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[74].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[111].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   127,
+			NumMessages:   128,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

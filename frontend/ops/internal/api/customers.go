@@ -33,11 +33,9 @@ type Account struct {
 type Imported struct {
 	Imported int      `json:"imported"`
 	Failed   int      `json:"failed"`
-	Errors   []string `json:"errors,omitempty"` // the first ten, or with ?allErrors ImportErrorsMax; in order, each with its line
-	Warned   int      `json:"warned,omitempty"` // how many warnings there are
-	// RequestWarning says who cannot approve the lines that wait.
-	RequestWarning string   `json:"requestWarning,omitempty"`
-	Warnings       []string `json:"warnings,omitempty"` // about lines that are imported, but may not work as meant; as Errors
+	Errors   []string `json:"errors,omitempty"`   // the first ten, or with ?allErrors ImportErrorsMax; in order, each with its line
+	Warned   int      `json:"warned,omitempty"`   // how many warnings there are
+	Warnings []string `json:"warnings,omitempty"` // about lines that are imported, but may not work as meant; as Errors
 	// OldHashes is how many of the imported lines have the password hash of another system.
 	OldHashes int `json:"oldHashes,omitempty"`
 	// What the imported lines have ended, or would in a dry run.
@@ -53,6 +51,8 @@ type Imported struct {
 	Widenings []string `json:"widenings,omitempty"` // of the first ImportErrorsMax lines of either kind; as Errors
 	Digest    string   `json:"digest,omitempty"`    // of the lines that need approval
 	Request   uint64   `json:"request,omitempty"`   // for the waiting lines; a dry run makes none
+	// RequestWarning says who cannot approve the lines that wait.
+	RequestWarning string `json:"requestWarning,omitempty"`
 }
 
 // Blocks is the answer of GET /api/v1/blocks.
@@ -133,6 +133,7 @@ const (
 type RecoverRequest struct {
 	Reason        string   `json:"reason"`
 	Phone         string   `json:"phone,omitempty"`         // a number with country code, or FactorNone; empty: it stays
+	PhoneOnly     bool     `json:"phoneOnly,omitempty"`     // only decides about a number that is in doubt
 	Authenticator string   `json:"authenticator,omitempty"` // FactorNew or FactorNone; empty: it stays
 	KeepMandates  []string `json:"keepMandates,omitempty"`
 	Unblock       bool     `json:"unblock,omitempty"` // also ends the freeze, or else the only block

@@ -10,23 +10,24 @@ import (
 )
 
 // warningsOf returns what may keep a record from working, though an operator may mean it.
-func (p *Importer) warningsOf(cmd *journal.Command) (all []error) {
+func (p *Importer) warningsOf(l *Line) (all []error) {
 	warn := func(when bool, format string, args ...any) {
 		if when {
 			all = append(all, fmt.Errorf(format, args...))
 		}
 	}
-	if c := cmd.GetPutCustomer(); c != nil {
+	warn(l.compared.GetPartial() && !l.plan.SameRecord, "%s: what the line takes away applies at once, like what is approved; the rest waits", l.name)
+	if c := l.command.GetPutCustomer(); c != nil {
 		warn(len(c.Accounts) == 0, "customer %d has no account, and cannot pay", c.Id)
 		warn(c.Locale != "" && c.Locale != localeEnglish && c.Locale != localeChinese,
 			"customer %d: locale %.20q is neither %s nor %s, so messages are in the language of the pages", c.Id, c.Locale, localeEnglish, localeChinese)
 		return all
 	}
-	put := cmd.GetPutPartner()
+	put := l.command.GetPutPartner()
 	old, known := p.Bank.Partner(journal.PartnerID(put.Id))
 	locked := old.Lock.At != 0
 	warn(locked, "partner %d stays locked; only `netbank partners unlock %d --reason TEXT` ends that", put.Id, put.Id)
-	warn(locked && len(old.Fingerprints) == 0 && len(put.Fingerprints) > 0,
+	warn(locked && len(old.Fingerprints) == 0 && len(put.Fingerprints) > 0 && !l.base.History.GetAwaitsFingerprint(),
 		"partner %d stays without fingerprints while it is locked; if its key was stolen, take that out of the file before you unlock it", put.Id)
 	warn(!locked && len(put.Fingerprints) == 0,
 		"partner %d has no fingerprints, so it is locked out of the partner API until it gets one; `netbank partners lock %d --reason TEXT` outlasts imports",

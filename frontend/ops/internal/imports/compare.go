@@ -42,6 +42,10 @@ type Line struct {
 
 func (l *Line) unchanged() bool { return l.compared != nil && l.plan.Unchanged }
 
+func (l *Line) widens(field string) bool {
+	return slices.ContainsFunc(l.plan.Widens, func(w journal.Widening) bool { return w.Field == field })
+}
+
 // secret is a credential in a line.
 type secret struct {
 	kind  command.Secret
@@ -57,7 +61,7 @@ func (p *Importer) recognise(l *Line, id uint64, present []byte, s secret) ([]by
 	}
 	candidates := [][]byte{present}
 	for _, revoked := range [...]bool{true, false} {
-		for _, f := range l.base.History.GetFormer() {
+		for _, f := range slices.Backward(l.base.History.GetFormer()) { // a recovery can set a number again
 			if f.Secret == s.kind && f.Revoked == revoked {
 				candidates = append(candidates, f.Value)
 			}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"slices"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
@@ -43,7 +44,7 @@ func (p *Importer) markUnchanged(put *command.PutCustomer, l *Line) {
 
 // effectOf returns what a line is about to end, and warnings about that and about what it cannot replace.
 func (p *Importer) effectOf(id uint64, l *Line) (e Effect, warnings []error, err error) {
-	e = Effect{ID: id, Name: l.name, Widens: l.plan.Widens, Old: l.base.Customer, Replaced: l.plan.Replaced, OtherPerson: l.plan.OtherPerson}
+	e = Effect{ID: id, Name: l.name, Widens: p.wideningsOf(l), Old: l.base.Customer, Replaced: l.plan.Replaced, OtherPerson: l.plan.OtherPerson}
 	if e.Old.ID == 0 {
 		return e, nil, nil
 	}
@@ -70,6 +71,23 @@ func (p *Importer) effectOf(id uint64, l *Line) (e Effect, warnings []error, err
 		`(mandates revoked: %d, passkeys removed: %d); a line that only corrects the record must not have it`, id, e.Mandates, e.Passkeys)}, nil
 }
 
+// wideningsOf returns what operators are shown of a line. Whoever has a partner's certificate can debit under its mandates.
+func (p *Importer) wideningsOf(l *Line) journal.Widenings {
+	old := &l.base.Partner
+	mandates := 0
+	if l.widens("fingerprints") {
+		p.view(func(m *journal.Machine) { mandates = m.CountMandates(old.ID) })
+	}
+	if mandates == 0 {
+		return l.plan.Widens
+	}
+	text := fmt.Sprintf("mandates that go with the new certificate: %d", mandates)
+	if name := l.command.GetPutPartner().Name; name != old.Name {
+		text += fmt.Sprintf(", from %q to %q", old.Name, name)
+	}
+	return append(slices.Clone(l.plan.Widens), journal.Widening{Text: text})
+}
+
 // withheld explains why credentials of a line are not taken. That of a chosen password is no news, unless the line resets it.
 func withheld(old *journal.Customer, put *command.PutCustomer, plan *journal.ImportPlan) (warnings []error) {
 	for _, c := range [...]struct {
@@ -85,6 +103,9 @@ func withheld(old *journal.Customer, put *command.PutCustomer, plan *journal.Imp
 		switch {
 		case plan.Withheld&c.credential == 0, c.credential == journal.CredentialPassword && old.PasswordChanged != 0 && !c.resets:
 			continue
+		case c.credential == journal.CredentialPhone && plan.DoubtsPhone:
+			why = fmt.Sprintf("the line changes it to a revoked one, so codes may be going to a stranger; check the number with the customer, "+
+				"and run `netbank customers recover --id %d --phone-only --phone NUMBER --reason TEXT`", old.ID)
 		case plan.Revoked&c.credential != 0:
 			why = "the line has a revoked one, which never returns; correct the line, or run netbank customers recover"
 		case c.resets && old.Stale&c.credential != 0:

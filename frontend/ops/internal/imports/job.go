@@ -33,8 +33,9 @@ type Options struct {
 
 	// Committed is called, by several goroutines, after each line that was committed.
 	Committed func(*Effect)
-	// Approve reports whether lines are approved, or else the number of their request, if there is one.
-	Approve func(*command.AllowWidening) (approved bool, request uint64, err error)
+	// Approve reports whether values are approved all together, or else the number of their request, if there is one.
+	Approve func(allow *command.AllowWidening, values [][]byte) (approved bool, request uint64, err error)
+	Now     func() journal.Millis
 }
 
 // Job is an import under way.
@@ -46,7 +47,6 @@ type Job struct {
 	limits   journal.Limits
 	guarded  bool // lines that widen access need approval
 	accounts func() []uint64
-	approval []byte       // the digest of the waiting lines, once the file has ended
 	widened  atomic.Int64 // lines that were proposed with a widening
 
 	lock                        sync.Mutex
@@ -91,25 +91,31 @@ func (i *Job) reject(line int, err error) {
 	i.errors.Add(record.Place{Line: line}, fmt.Errorf("%.*s", ErrorRunesMax, err))
 }
 
-// accept counts a line that is imported.
+// accept counts a line that is imported, whole or in part.
 func (i *Job) accept(line int, l *Line, effect *Effect, warnings []error) {
 	i.lock.Lock()
 	defer i.lock.Unlock()
+	if len(effect.Widens) > 0 {
+		i.counts.Widened++
+		i.widenings.Add(record.Place{Line: line}, fmt.Errorf("%s: %v", l.name, effect.Widens))
+	}
+	effect.addTo(&i.counts)
+	for _, warning := range warnings {
+		i.warnings.Add(record.Place{Line: line}, warning)
+	}
+	if l.compared.GetPartial() {
+		return
+	}
 	if i.counts.Imported++; l.command.GetPutCustomer().GetOldHash() {
 		i.counts.OldHashes++
 	}
 	if l.unchanged() {
 		i.counts.Unchanged++
 	}
-	if len(effect.Widens) > 0 {
-		i.counts.Widened++
-		i.widenings.Add(record.Place{Line: line}, fmt.Errorf("%s: %v", l.name, effect.Widens))
+	if approval := l.compared.GetApproval(); approval != nil {
+		i.counts.Digest = max(i.counts.Digest, fmt.Sprintf("%x", approval[:16])) // unless other lines wait
 	}
 	delete(i.waiting, effect.ID) // the last line of an id counts
-	effect.addTo(&i.counts)
-	for _, warning := range warnings {
-		i.warnings.Add(record.Place{Line: line}, warning)
-	}
 }
 
 // Run commits one command per changed line, many concurrently. A bad line is reported and does not affect the others. Lines with
@@ -213,52 +219,60 @@ func idOf(line []byte) uint64 {
 	return in.ID
 }
 
-// comparisonsMax is how often a line is compared with a record that changes meanwhile, for example by a sign-in.
-const comparisonsMax = 3
+// comparisonsMax is how often a line is compared with a record that changes meanwhile, by a sign-in or by a part of the line.
+const comparisonsMax = 4
 
-// line imports or rejects a line, or puts it aside. approved is what the second operator has agreed to, or nil.
-func (i *Job) line(from source, approved *waitingLine) {
+// line imports a line or puts it aside, and reports false if it has rejected it. aside is nil until the file has ended.
+func (i *Job) line(from source, aside *waitingLine) bool {
 	err := errOutdated
 	for n := 0; n < comparisonsMax && errors.Is(err, errOutdated); n++ {
-		err = i.try(from, approved)
+		err = i.try(from, aside)
 	}
 	if err != nil {
 		i.reject(from.line, err)
 	}
+	return err == nil
 }
 
-func (i *Job) try(from source, approved *waitingLine) error {
+func (i *Job) try(from source, aside *waitingLine) error {
 	l, err := i.parse(i, from.text)
 	if err != nil {
 		return err
 	}
 	from.id = max(l.command.GetPutCustomer().GetId(), uint64(l.command.GetPutPartner().GetId())) // the line may have the field twice
-	widens := len(l.plan.Widens) > 0
 	if i.Strict {
 		err = checkStrictly(from.text, l)
 	}
-	waits := widens && i.guarded && approved == nil
-	if err == nil && (i.DryRun || waits) && !l.unchanged() {
+	needsApproval := i.guarded && len(l.plan.Widens) > 0
+	if err == nil && (i.DryRun || needsApproval) && !l.unchanged() {
 		err = i.checkUnique(l.command)
 	}
 	switch {
 	case err != nil:
 		return err
-	case waits:
+	case !needsApproval:
+		return i.apply(from, l)
+	case aside == nil:
 		return i.wait(from, l)
-	case approved != nil && (approved.revision != l.base.History.GetRevision() || approved.widens != l.plan.Widens.String()):
-		return errOutdated
 	}
+	return i.applyAllowed(aside, l)
+}
+
+// apply commits a line unless it is unchanged, and counts it.
+func (i *Job) apply(from source, l *Line) error {
 	effect, warnings, err := i.effectOf(from.id, l) // while the old record is there
 	if err != nil {
 		return err
 	}
-	warnings = append(warnings, i.warningsOf(l.command)...)
+	warnings = append(warnings, i.warningsOf(l)...)
 	if !i.DryRun && !l.unchanged() {
 		if c := l.compared; c != nil {
+			widens := len(l.plan.Widens) > 0
 			effect.Audited = widens && i.widened.Add(1) <= ActsMax
 			if c.Base = l.base.Digest(); widens || l.base.History != nil {
-				c.Operator, c.Reason, c.Approval, c.FeedOnly = i.Operator, i.Reason, i.approval, widens && !effect.Audited
+				c.Operator = i.Operator
+				c.Reason = i.Reason
+				c.FeedOnly = widens && !effect.Audited
 			}
 		}
 		if err := i.commit(l.command); err != nil {
@@ -299,6 +313,8 @@ func refused(cmd *journal.Command, verdict journal.Verdict) error {
 		return wasRemoved(put.Id)
 	case verdict == journal.KeyConflict && put != nil:
 		return fmt.Errorf("customer %d: another customer has one of these IBANs for another account number; correct it, or first import that customer without it", put.Id)
+	case verdict == journal.BadCommand && put.GetLine().GetUnknownPassword():
+		return fmt.Errorf("customer %d: resetPassword with approval needs this version of netbank on all coordinators; finish the upgrade and import the line again", put.Id)
 	case verdict == journal.BadCommand && put.GetOldHash():
 		return fmt.Errorf("customer %d: this passwordHash needs this version of netbank on all nodes; finish the upgrade and import the line again", put.Id)
 	case verdict == journal.BadCommand && put.GetPerson() == command.Person_PERSON_OTHER:

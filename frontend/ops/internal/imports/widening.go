@@ -24,12 +24,15 @@ const (
 	shownBytesMax   = 24 << 10 // what a request says about them
 )
 
-// waitingLine widens access, and is kept until the end of the file.
+// waitingLine widens access. It is kept until the end of the file, where a later line may have its id.
 type waitingLine struct {
 	source
-	name     string
-	revision uint64
-	widens   string
+	name        string
+	shown       *command.WidenedRecord
+	values      [][]byte // the digests of those that are not approved
+	approval    []byte   // of the whole file, which holds for these values
+	partApplied bool
+	rejected    bool
 }
 
 var errOutdated = errors.New("the record has changed during the import; import the line again")
@@ -42,57 +45,107 @@ func (i *Job) wait(from source, l *Line) error {
 		i.overflow = true
 		return errTooManyWait
 	}
-	i.waiting[from.id] = &waitingLine{from, l.name, l.base.History.GetRevision(), l.plan.Widens.String()}
+	i.waiting[from.id] = &waitingLine{source: from, name: l.name, shown: &command.WidenedRecord{Text: l.plan.Widens.String()}}
 	i.partners = l.command.GetPutPartner() != nil
 	return nil
 }
 
 var errTooManyWait = fmt.Errorf("one approval covers at most %d lines and %d MiB that widen access; split the file", ErrorsMax, waitingBytesMax>>20)
 
-// request describes the waiting lines. Its digest covers all that decides what they do.
-func (i *Job) request(lines []*waitingLine) (allow *command.AllowWidening, err error) {
-	if i.overflow {
-		return nil, errTooManyWait
-	}
-	allow = &command.AllowWidening{Partners: i.partners, Count: uint32(len(lines)), Reason: i.Reason, Operator: i.Operator}
-	sum, room := sha256.New(), shownBytesMax
-	for _, w := range lines {
-		fmt.Fprintf(sum, "%s %d %q %q %q\n", w.name, w.revision, w.widens, i.PhoneRegion, w.text)
-		shown := &command.WidenedRecord{Id: w.id, Revision: w.revision, Text: w.widens}
-		if room -= shown.SizeVT() + 3; room >= 0 { // with its tag and length
-			allow.Shown = append(allow.Shown, shown)
+// applyAllowed imports a line if all its values are approved, and otherwise the part that need not wait.
+func (i *Job) applyAllowed(w *waitingLine, l *Line) error {
+	s, err := i.split(w, l)
+	switch {
+	case err != nil:
+		return err
+	case len(s.unapproved) == 0:
+		l.compared.Approval = s.approval
+		return i.apply(w.source, l)
+	case w.approval != nil:
+		return errOutdated
+	case s.part != nil && !w.partApplied:
+		s.part.compared.Approval = s.approval
+		if err := i.apply(w.source, s.part); err != nil {
+			return err
+		}
+		w.partApplied = true
+		if !s.part.unchanged() {
+			return errOutdated // the rest is compared with what the part has left
 		}
 	}
-	allow.Digest, err = i.Credentials.(Comparer).Digest(sum.Sum(nil))
-	return allow, err
+	w.values = s.unapproved
+	w.shown = &command.WidenedRecord{Id: w.id, Revision: l.base.History.GetRevision(), Scope: s.scope, Text: i.wideningsOf(l).String()}
+	return nil
 }
 
-// decideWaiting imports the waiting lines if exactly these are approved, and otherwise asks for that.
-func (i *Job) decideWaiting(ctx context.Context) {
-	lines := slices.SortedFunc(maps.Values(i.waiting), func(a, b *waitingLine) int { return cmp.Compare(a.id, b.id) })
-	if len(lines) == 0 {
-		return
-	}
-	allow, err := i.request(lines)
-	approved := false
-	if err == nil {
-		i.approval, i.counts.Digest = allow.Digest, fmt.Sprintf("%x", allow.Digest[:16])
-		approved, i.counts.Request, err = i.Approve(allow)
-	}
-	var group errgroup.Group
-	group.SetLimit(Parallel)
+// request describes the waiting lines, and returns their values.
+func (i *Job) request(lines []*waitingLine) (allow *command.AllowWidening, values [][]byte) {
+	allow = &command.AllowWidening{Partners: i.partners, Count: uint32(len(lines)), Reason: i.Reason, Operator: i.Operator}
+	room := shownBytesMax
 	for _, w := range lines {
-		switch {
-		case err != nil:
-			i.reject(w.line, fmt.Errorf("%s needs a second operator (%.100s): %w", w.name, w.widens, err))
-		case !approved:
-			i.counts.Waiting++
-			i.widenings.Add(record.Place{Line: w.line}, fmt.Errorf("%s: %s", w.name, w.widens))
-		case ctx.Err() == nil:
-			group.Go(func() error { i.line(w.source, w); return nil })
+		values = append(values, w.values...)
+		if room -= w.shown.SizeVT() + 3; room >= 0 { // with its tag and length
+			allow.Shown = append(allow.Shown, w.shown)
 		}
 	}
+	sum := sha256.Sum256(slices.Concat(values...))
+	allow.Digest = sum[:]
+	return allow, values
+}
+
+// decideWaiting imports as much of the waiting lines as is allowed, and asks a second operator for the rest.
+func (i *Job) decideWaiting(ctx context.Context) {
+	if i.overflow {
+		i.rejectWaiting(errTooManyWait)
+		return
+	}
+	i.retryWaiting(ctx, nil)
+	lines := i.waitingLines()
+	if len(lines) == 0 || ctx.Err() != nil {
+		return
+	}
+	allow, values := i.request(lines)
+	approved, request, err := i.Approve(allow, values)
+	i.counts.Digest = fmt.Sprintf("%x", allow.Digest[:16])
+	i.counts.Request = request
+	switch {
+	case err != nil:
+		i.rejectWaiting(err)
+	case approved:
+		i.retryWaiting(ctx, allow.Digest)
+	default:
+		i.counts.Waiting = len(lines)
+		for _, w := range lines {
+			i.widenings.Add(record.Place{Line: w.line}, fmt.Errorf("%s: %s", w.name, w.shown.Text))
+		}
+	}
+}
+
+func (i *Job) waitingLines() []*waitingLine {
+	lines := slices.SortedFunc(maps.Values(i.waiting), func(a, b *waitingLine) int { return cmp.Compare(a.id, b.id) })
+	return slices.DeleteFunc(lines, func(w *waitingLine) bool { return w.rejected })
+}
+
+func (i *Job) retryWaiting(ctx context.Context, approval []byte) {
+	var group errgroup.Group
+	group.SetLimit(Parallel)
+	for _, w := range i.waitingLines() {
+		if ctx.Err() != nil {
+			break
+		}
+		w.approval = approval
+		group.Go(func() error {
+			w.rejected = !i.line(w.source, w)
+			return nil
+		})
+	}
 	_ = group.Wait() // faults are counted by line
+}
+
+func (i *Job) rejectWaiting(cause error) {
+	for _, w := range i.waitingLines() {
+		i.reject(w.line, fmt.Errorf("%s needs a second operator (%.100s): %w", w.name, w.shown.Text, cause))
+	}
 }
 
 // checkStrictly refuses a line that asks in vain for a reset, or widens access by leaving a field out.

@@ -1,0 +1,202 @@
+package imports
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+	"netbank/frontend/ops/internal/api"
+	"netbank/frontend/record"
+)
+
+// splitLine is a line that widens access, divided into what applies now and the values that wait for a second operator.
+type splitLine struct {
+	job     *Job
+	waiting *waitingLine
+	whole   *Line
+	scope   uint64 // journal.Machine.ApprovalScope
+
+	part       *Line    // what the line takes away, and its approved values; nil for a new customer
+	approval   []byte   // of one of those values
+	unapproved [][]byte // the digests of the others
+	err        error
+}
+
+func (i *Job) split(w *waitingLine, l *Line) (*splitLine, error) {
+	s := &splitLine{job: i, waiting: w, whole: l}
+	if !i.view(func(m *journal.Machine) { s.scope = m.ApprovalScope(i.partners, w.id) }) || l.compared == nil {
+		return nil, errOutdated
+	}
+	if i.partners {
+		s.splitPartner()
+	} else {
+		s.splitCustomer()
+	}
+	return s, s.err
+}
+
+// waits reports whether a value that widens access lacks an approval.
+func (s *splitLine) waits(field string, value ...string) bool {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %q", s.whole.name, s.scope, field, value))
+	digest, err := s.job.Credentials.(Comparer).Digest(sum[:])
+	s.err = cmp.Or(s.err, err)
+
+	var approval []byte
+	now := s.job.Now()
+	s.job.view(func(m *journal.Machine) { approval = m.ApprovalOf(digest, now) })
+	if approval == nil && slices.ContainsFunc(s.waiting.values, func(asked []byte) bool { return bytes.Equal(asked, digest) }) {
+		approval = s.waiting.approval
+	}
+	if approval == nil {
+		s.unapproved = append(s.unapproved, digest)
+		return true
+	}
+	s.approval = approval
+	return false
+}
+
+// splitCustomer starts from the stored record, so that names and texts wait with the line.
+func (s *splitLine) splitCustomer() {
+	l := s.whole
+	old := &l.base.Customer
+	part := &command.PutCustomer{
+		Id: uint64(old.ID), Username: old.Username, Name: old.Name, ReservedMessage: old.ReservedMessage, Tier: old.Tier, Locale: old.Locale,
+		PasswordSealed: old.PasswordSealed, ResetPassword: old.Resets&journal.CredentialPassword != 0,
+		TotpSealed: old.TOTPSealed, ResetTotp: old.Resets&journal.CredentialTOTP != 0,
+		PhoneSealed: old.PhoneSealed, ResetPhone: old.Resets&journal.CredentialPhone != 0,
+		Person: command.Person_PERSON_UNSTATED, Line: &command.ImportLine{Partial: true, Hashed: l.compared.Hashed},
+	}
+	if old.ID == 0 || l.plan.OtherPerson {
+		s.waits("person", s.person()...)
+	} else {
+		s.takeAccountsAndTier(part)
+		s.takeCredentials(part)
+	}
+	if old.ID == 0 {
+		return
+	}
+	s.job.markOldHash(part)
+	cmd := &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: part}}
+	s.part = &Line{command: cmd, name: l.name, base: l.base, compared: part.Line, plan: l.base.PlanCustomer(part)}
+	s.job.markUnchanged(part, s.part)
+}
+
+// credentials returns the password, seed and phone number of a line that has been parsed, however it writes them.
+func (s *splitLine) credentials() (password, totp, phone string) {
+	in, _ := readCustomer(s.waiting.text)
+	seed, _ := seedOf(in.TOTP)
+	phone, _ = PhoneOf(in.Phone, s.job.PhoneRegion)
+	return in.Password + in.PasswordHash, string(seed), cmp.Or(phone, in.Phone)
+}
+
+// person returns the value of a new person, who is approved as a whole: a part could give one person's account to another.
+func (s *splitLine) person() (value []string) {
+	put := s.whole.command.GetPutCustomer()
+	for _, a := range put.Accounts {
+		value = append(value, a.Number+a.Currency)
+	}
+	slices.Sort(value)
+	password, totp, phone := s.credentials()
+	return append(value, put.Username, put.Name, fmt.Sprint(put.Tier), password, totp, phone)
+}
+
+func (s *splitLine) takeAccountsAndTier(part *command.PutCustomer) {
+	put := s.whole.command.GetPutCustomer()
+	for _, a := range put.Accounts {
+		held := slices.ContainsFunc(s.whole.base.Customer.Accounts, func(old journal.Account) bool { return old.Number == a.Number && old.Currency == a.Currency })
+		if held || !s.waits("accounts", a.Number, a.Currency) {
+			part.Accounts = append(part.Accounts, a)
+		}
+	}
+	if !s.whole.widens("tier") || !s.waits("tier", fmt.Sprint(part.Tier, put.Tier)) {
+		part.Tier = put.Tier
+	}
+}
+
+// takeCredentials leaves a credential in force while its successor waits, unless the line has a new reset field for it.
+func (s *splitLine) takeCredentials(part *command.PutCustomer) {
+	take := func(kind journal.Credentials, value string, sealed []byte, resets bool, partSealed *[]byte, partResets *bool) (revoked bool) {
+		isNew := s.whole.plan.Replaced&kind != 0 && value != ""
+		waits := isNew && s.waits(kind.String(), value)
+		revoked = waits && resets && !*partResets
+		switch {
+		case revoked:
+			*partSealed = nil
+			*partResets = true
+		case !waits:
+			*partSealed = sealed
+			*partResets = resets
+		}
+		return revoked
+	}
+	put := s.whole.command.GetPutCustomer()
+	password, totp, phone := s.credentials()
+	take(journal.CredentialTOTP, totp, put.TotpSealed, put.ResetTotp, &part.TotpSealed, &part.ResetTotp)
+	take(journal.CredentialPhone, phone, put.PhoneSealed, put.ResetPhone, &part.PhoneSealed, &part.ResetPhone)
+	part.Line.UnknownPassword = take(journal.CredentialPassword, password, put.PasswordSealed, put.ResetPassword, &part.PasswordSealed, &part.ResetPassword)
+	if part.Line.UnknownPassword && !s.job.DryRun && s.err == nil {
+		part.PasswordSealed, s.err = s.job.Credentials.Password(journal.CustomerID(put.Id), rand.Text())
+	}
+}
+
+// splitPartner starts from the line, and takes back its name and each value that waits.
+func (s *splitLine) splitPartner() {
+	l := s.whole
+	old := &l.base.Partner
+	part := proto.CloneOf(l.command.GetPutPartner())
+	part.Name = old.Name
+	part.Line.Partial = true
+	part.Fingerprints = slices.DeleteFunc(part.Fingerprints, func(f []byte) bool {
+		return l.widens("fingerprints") && !slices.Contains(old.Fingerprints, [sha256.Size]byte(f)) && s.waits("fingerprints", string(f))
+	})
+	allowedURIs := func(field string, held, uris []string) []string {
+		return slices.DeleteFunc(uris, func(uri string) bool { return !slices.Contains(held, uri) && s.waits(field, uri) })
+	}
+	part.RedirectUris = allowedURIs("redirectURIs", old.RedirectURIs, part.RedirectUris)
+	part.NotificationUris = allowedURIs("notificationURIs", old.NotificationURIs, part.NotificationUris)
+	s.takeBackLimits(part, old)
+
+	waits := func(field string, value ...string) bool { return l.widens(field) && s.waits(field, value...) }
+	if waits("requireActivation") {
+		part.EndActivation = false
+	}
+	var in api.Partner
+	_ = record.Read(s.waiting.text, &in) // it has been read before
+	if waits("webhookSecret", in.WebhookSecret) {
+		part.WebhookSecretSealed = old.WebhookSecretSealed
+		part.SymmetricWebhooks = part.SymmetricWebhooks && old.SymmetricWebhooks
+	}
+	if waits("webhookSignatures") {
+		part.SymmetricWebhooks = true
+		if len(part.WebhookSecretSealed) == 0 { // it signs with nothing else
+			part.WebhookSecretSealed = old.WebhookSecretSealed
+		}
+	}
+	cmd := &journal.Command{Body: &command.Command_PutPartner{PutPartner: part}}
+	s.part = &Line{command: cmd, name: l.name, base: l.base, compared: part.Line, plan: l.base.PlanPartner(part)}
+}
+
+func (s *splitLine) takeBackLimits(part *command.PutPartner, old *journal.Partner) {
+	for _, most := range part.DebitMax {
+		if held := old.DebitMaxIn(most.Currency); most.Minor > held && s.waits("debitMax", most.Currency, fmt.Sprint(held, most.Minor)) {
+			most.Minor = held
+		}
+	}
+	part.DebitMax = slices.DeleteFunc(part.DebitMax, func(most *command.Money) bool { return most.Minor == 0 })
+	quota := func(field string, held uint32, next *uint32) {
+		if s.whole.widens(field) && s.waits(field, fmt.Sprint(held, *next)) {
+			*next = held
+		}
+	}
+	quota("openPaymentsMax", old.OpenPaymentsMax, &part.OpenPaymentsMax)
+	quota("createsPerSecond", old.CreatesPerSecond, &part.CreatesPerSecond)
+	quota("pollsPerSecond", old.PollsPerSecond, &part.PollsPerSecond)
+	quota("debitsPerSecond", old.DebitsPerSecond, &part.DebitsPerSecond)
+}
