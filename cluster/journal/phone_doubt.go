@@ -72,9 +72,9 @@ func (m *Machine) decidePhone(c *command.RecoverCustomer, out *Result) {
 		return
 	}
 	access := m.editAccess(c.Customer, out)
+	m.replaceFactors(&record, c, CredentialPhone.only(replaces))
+	m.putRecord(&record)
 	if replaces {
-		m.replaceFactors(&record, c, CredentialPhone)
-		m.putRecord(&record)
 		access.flags |= flagEnded
 	}
 	m.endPhoneDoubt(id)

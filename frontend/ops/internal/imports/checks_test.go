@@ -32,7 +32,7 @@ func TestImportDryRun_ComparesWithTheRecordsThatAreThere(t *testing.T) {
 		t.Error(own, other)
 	}
 	put := &command.PutPartner{Id: 1, Fingerprints: [][]byte{[]byte(strings.Repeat("x", 32))}, RedirectUris: []string{"https://shop.example"}}
-	if got := fmt.Sprint(p.warningsOf(&journal.Command{Body: &command.Command_PutPartner{PutPartner: put}})); !strings.Contains(got, "keeps none of its fingerprints") {
+	if got := fmt.Sprint(p.warningsOf(&Line{command: &journal.Command{Body: &command.Command_PutPartner{PutPartner: put}}, base: new(journal.ImportBase)})); !strings.Contains(got, "keeps none of its fingerprints") {
 		t.Error(got)
 	}
 }
