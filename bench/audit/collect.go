@@ -81,6 +81,7 @@ type Standing struct {
 	Seats         int `json:"seats"`
 	Open          int `json:"open"`
 	InDoubt       int `json:"inDoubt"`
+	LeftInDoubt   int `json:"leftInDoubt"` // those of InDoubt that a restore has left; no wait ends them
 	Outbox        int `json:"outbox"`
 	Disagreements int `json:"disagreements"`
 }
@@ -152,7 +153,8 @@ func (b *Bank) Await(ctx context.Context, webhooks bool) error {
 
 // remaining says what Await still waits for, given the status; empty: nothing. It lists payments only if the status shows no backlog.
 func (b *Bank) remaining(ctx context.Context, s Standing, webhooks bool) string {
-	if s.InDoubt > 0 || webhooks && s.Outbox > 0 {
+	undelivered := webhooks && s.Outbox > 0
+	if s.InDoubt > s.LeftInDoubt || undelivered {
 		return fmt.Sprintf("in doubt %d, notifications %d", s.InDoubt, s.Outbox)
 	}
 	if n, err := b.unresolved(ctx); err != nil || n > 0 {

@@ -42,7 +42,7 @@ var commandTable = indexByBody(
 	row((*Command).GetApproveResolution, (*Machine).approveResolution, VersionCores, approvalNeeds, ofPayment),
 	row((*Command).GetContradiction, (*Machine).contradiction, Version, contradictionNeeds, ofPayment),
 	row((*Command).GetCloseContradictions, (*Machine).closeContradictions, VersionRestored, closeContradictionsNeeds, noSubject),
-	row((*Command).GetCloseManyContradictions, (*Machine).closeManyContradictions, VersionArchive, needsNothing, noSubject),
+	row((*Command).GetCloseManyContradictions, (*Machine).closeManyContradictions, VersionArchive, closeManyNeeds, noSubject),
 	row((*Command).GetListDifferences, (*Machine).listDifferences, VersionCores, differencesNeed, noSubject),
 	row((*Command).GetReconciled, (*Machine).reconciled, VersionCores, reconciledNeeds, noSubject),
 	row((*Command).GetReleaseHold, (*Machine).releaseHold, VersionArchive, releaseHoldNeeds, noSubject),

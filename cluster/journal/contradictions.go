@@ -186,8 +186,13 @@ func (m *Machine) closeManyContradictions(c *command.CloseManyContradictions, ou
 		return
 	}
 	act := Act{Verb: VerbClose, Reason: strings.Clone(c.Reason), Operator: strings.Clone(c.Operator)}
-	closed := m.closeWhere(func(d *Contradiction) bool { return d.Among(c) && !d.LostRefund() }, &act)
-	if len(closed) == 0 {
+	// An unmatched booking can be repeated only after the hold, and nothing but its entry would show that.
+	keepsUnmatched := m.version >= VersionSafeguards && m.reconciliation.unidentified
+	closed := m.closeWhere(func(d *Contradiction) bool {
+		kept := keepsUnmatched && d.Unmatched()
+		return d.Among(c) && !d.LostRefund() && !kept
+	}, &act)
+	if len(closed) == 0 && !keepsUnmatched {
 		out.Verdict = NotFound
 		return
 	}
@@ -209,6 +214,13 @@ func (c *Contradiction) Among(many *command.CloseManyContradictions) bool {
 	lost := c.FromFile && (c.State == StateNone || c.State == StateCancelled)
 	return c.Last <= Millis(many.UntilMs) && (lost || !many.Lost)
 }
+
+func closeManyNeeds(*command.CloseManyContradictions) versions {
+	return effectiveFrom(VersionSafeguards)
+}
+
+// Unmatched reports whether the entry is about a line of the core's file that names no payment.
+func (c *Contradiction) Unmatched() bool { return c.Payment == PaymentID{} }
 
 // LostRefund reports whether the core has made a refund that the journal lacks. Only a person can find its original.
 func (c *Contradiction) LostRefund() bool {

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -101,6 +102,9 @@ func (m *Machine) putDoubtRecord(d *Doubt) {
 	if d.Open {
 		key = openKey(d.ID)
 	}
+	if !m.has(key) {
+		m.doubts++
+	}
 	encoded, _ := d.MarshalVT() // it cannot fail
 	m.needs(VersionRestore)
 	m.set(key, slices.Concat(d.ID[:], encoded))
@@ -146,6 +150,42 @@ func (m *Machine) Doubts(yield func(*Doubt) bool) {
 	}
 }
 
+func (m *Machine) countDoubts() {
+	if m.newest < VersionArchive {
+		return
+	}
+	for range m.Doubts {
+		m.doubts++
+	}
+}
+
+// LostBookings returns the open disagreements about bookings whose payments a restore may have lost, and the time since which
+// partners can have repeated those. A booking that one file names with its payment and another without comes once, with it.
+func (m *Machine) LostBookings() (all []Contradiction, since Millis) {
+	if m.Generation() == 0 || m.closed == len(m.contradictions) {
+		return nil, 0
+	}
+	identified := map[string]bool{}
+	for _, c := range m.contradictions {
+		if !c.Unmatched() {
+			identified[c.Reference] = true
+		}
+	}
+	since = cmp.Or(m.lastRestore().from, m.Generation())
+	for _, c := range m.contradictions {
+		lost := c.State == StateNone && c.Debited.Minor > 0 && c.First <= m.Generation()+PaymentsKeptMax
+		duplicate := c.Unmatched() && identified[c.Reference]
+		if c.Closed != 0 || !lost {
+			continue
+		}
+		since = min(since, c.First) // an earlier restore may have lost it
+		if !duplicate {
+			all = append(all, c)
+		}
+	}
+	return all, since
+}
+
 // lostPayment returns what is known of the lost payment that has the same idempotency key as the request with this id.
 func (m *Machine) lostPayment(request PaymentID) (Payment, bool) {
 	d := m.lostUnder(request)
@@ -186,6 +226,7 @@ func (m *Machine) blockKey(lost PaymentID) {
 	m.needs(VersionArchive)
 	m.set(appendLostKey(nil, lost), lost[:])
 	m.reconciliation.lostKeys++
+	m.doubts++
 	if !lost.MayBeExpress() {
 		m.cancelRepeat(lost)
 	}
@@ -220,6 +261,7 @@ func (m *Machine) pruneLost(before Millis) (more bool) {
 	if r.restored == 0 && r.ended != 0 && r.ended < before {
 		if r.holdState = (holdState{lostKeys: r.lostKeys}); !m.keepsDoubts() {
 			r.lostKeys = 0
+			m.doubts = 0
 			if err := m.store.DeleteRange([]byte{keyLost}, []byte{keyLost + 1}); err != nil {
 				m.fail(err)
 			}

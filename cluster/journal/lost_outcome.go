@@ -143,11 +143,15 @@ func (m *Machine) endDoubt(d *Doubt, known bool, by *Act) {
 	m.closeAbout(d.ID, by, func(c *Contradiction) bool { return c.FromFile && isPosting(c.Said) && !(uncounted && c.LostRefund()) })
 	if d.Open {
 		d.Version = m.forward(max(m.found.rec.version+1, floorStep))
+		if m.has(openKey(d.ID)) { // a restore by an earlier version has stored none
+			m.doubts--
+		}
 		m.delete(openKey(d.ID))
 		m.finished[StateCancelled]--
 	} else if d.Version == 0 {
 		d.Version = m.forward(floorStep) // a restore by an earlier version has set no floor
 		m.putDoubtRecord(d)
+		m.doubts--
 		m.set(append(endedKey(m.now), d.ID[:]...), nil)
 	}
 	if !known {

@@ -53,12 +53,21 @@ func paidBy(id PaymentID, account string) *command.ResolveLost {
 
 func (b *bank) repeats(request any, want string) Payment {
 	b.t.Helper()
+	b.countsDoubts()
 	b.restart()
+	b.countsDoubts()
 	p := b.must(Exists, request).Payment
 	if got := p.State.Shown(p.Reason).Code(); got != want {
 		b.t.Errorf("the repeat gets %s, want %s", got, want)
 	}
 	return p
+}
+
+func (b *bank) countsDoubts() {
+	b.t.Helper()
+	if counted, listed := b.m.Counts().LeftInDoubt, len(slices.Collect(b.m.Doubts)); counted != listed {
+		b.t.Errorf("%d payments are counted as left in doubt, and %d listed", counted, listed)
+	}
 }
 
 func (b *bank) prunesAfter(d Millis) {
@@ -224,6 +233,7 @@ func TestStatusNeverGoesBack_EvidenceAndDecisionsAfterARestoreInAnyOrder(t *test
 				ending(true, id), ending(false, id), paidBy(id, account(1)), byMandate, b.closingAll(),
 			}
 			b.do(steps[rapid.IntRange(0, len(steps)-1).Draw(r, "step")])
+			b.countsDoubts()
 			var net, debited int64
 			for i, id := range ids {
 				p, stored := b.m.Payment(id)
@@ -330,5 +340,59 @@ func TestRecordedLostPaymentsOfVersion23(t *testing.T) {
 	}
 	if m := replayed(t, fixture); len(slices.Collect(m.Doubts)) != 2 || !m.Drill() {
 		t.Errorf("the recorded state has %v", slices.Collect(m.Doubts))
+	}
+}
+
+func unmatchedPosting(n byte) *command.ListDifferences {
+	c := posting(PaymentID{15: n}, SaidDebited, 700_00)
+	c.Differences[0].PaymentId = nil
+	return c
+}
+
+func (b *bank) hasLostBookings(want int) {
+	b.t.Helper()
+	b.restart()
+	if all, _ := b.m.LostBookings(); len(all) != want {
+		b.t.Errorf("the lost bookings are %+v, want %d", all, want)
+	}
+}
+
+func TestAtMostOneDebit_AnUnmatchedBookingOutlastsTheHoldAndRetention(t *testing.T) {
+	b := newBank(t, DefaultLimits())
+	b.lose()
+	b.must(Done, unmatchedPosting(1))
+	b.inBatchOf(VersionUptime, b.closingAll())
+	b.hasLostBookings(0)
+	b.must(Done, unmatchedPosting(2))
+	b.must(Done, b.closingAll())
+	b.must(Done, releasing())
+	b.prunesAfter(ReceiptsKeptDefault + day)
+	b.must(Done, unmatchedPosting(3)) // too late to be from the gap
+	b.hasLostBookings(1)
+	b.must(Done, b.closingAll())
+	b.hasLostBookings(0)
+}
+
+func TestLost_AStrayBookingFromBeforeTheRestoreCanBeClosedDuringTheHold(t *testing.T) {
+	b := newBank(t, DefaultLimits())
+	b.must(Done, unmatchedPosting(1))
+	b.hasLostBookings(0)
+	b.lose()
+	b.must(Done, b.closingAll())
+	b.hasLostBookings(0)
+}
+
+// As with TestRecordedJournalsReplay: if this fails, do not record again.
+func TestRecordedUnmatchedBookingOfVersion25(t *testing.T) {
+	const fixture = "testdata/journal-v25-unmatched"
+	if *record {
+		recordOn(t, fixtureStatements, fixture, func(b *bank, apply func(body any)) {
+			apply(&command.BumpEpoch{Restored: true, RestoredAtMs: int64(b.now + minute)})
+			apply(unmatchedPosting(1))
+			apply(b.closingAll())
+		})
+	}
+	if all, _ := replayed(t, fixture).LostBookings(); len(all) != 1 {
+		t.Errorf("the recorded state has %+v", all)
 	}
 }

@@ -82,6 +82,7 @@ type tables struct {
 	blocked            int // customers
 	removed            int // customers, whose ids stay in access
 	oldHashes          int // customers who have one
+	doubts             int // what Doubts yields; no snapshot has this number
 
 	members  *Membership // replaced as a whole
 	targets  *Wishes     // immutable; each change replaces it

@@ -59,7 +59,7 @@ func TestOutdated_ReleaseOfTheHold(t *testing.T) {
 	lost.Differences[0].Reference = "0000000000ZZ"
 	b.approvesAfter("findings", releasing(), lost)
 	b.approvesAfter("findings", releasing(), half)
-	b.approvesAfter("findings", releasing(), b.closingAll())
+	b.approvesAfter("findings", releasing(), &command.CloseContradictions{Reference: "0000000000ZZ", Reason: "returned", Operator: "ann"})
 	b.held(true)
 	b.approvesAfter("", releasing(), lost, half) // the same file again
 	b.held(false)

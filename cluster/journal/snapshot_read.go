@@ -54,6 +54,7 @@ func (m *Machine) ReadFrom(from io.Reader) (int64, error) {
 	}
 	m.tables = t
 	m.rebuildHistory()
+	m.countDoubts()
 	return r.count, m.Err()
 }
 

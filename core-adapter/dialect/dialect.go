@@ -43,6 +43,7 @@ func (o Operation) String() string {
 // Dialect is the description of one core's wire. It is immutable.
 type Dialect struct {
 	name     string
+	root     *node // its settings, with those of its preset
 	checksum uint32
 	builtin  bool // the default preset, unchanged
 	framing  framing
@@ -66,6 +67,17 @@ func (d *Dialect) Checksum() uint32 { return d.checksum }
 
 // Has reports whether netbank sends such requests. With recovery by reversal it sends no inquiries.
 func (d *Dialect) Has(o Operation) bool { return d.messages[o] != nil }
+
+// WithoutPaymentID returns which of the sections "debit" and, if refunds are sent, "refund" have no field with {payment_id}.
+func (d *Dialect) WithoutPaymentID(refunds bool) (sections []string) {
+	if !d.messages[Debit].sources().has(sourcePaymentID) {
+		sections = append(sections, Debit.String())
+	}
+	if refund := d.refunds[Debit]; refunds && refund != nil && !refund.sources().has(sourcePaymentID) {
+		sections = append(sections, refundKey)
+	}
+	return sections
+}
 
 //go:embed presets/*.yaml
 var presets embed.FS
@@ -133,6 +145,35 @@ func Parse(name string, text []byte) (*Dialect, error) {
 	if err != nil {
 		return nil, err
 	}
+	return compileMerged(name, base, file)
+}
+
+// Add returns the dialect with further settings, which must replace none of its own.
+func (d *Dialect) Add(text []byte) (*Dialect, error) {
+	file, err := parseDocument(d.name, text)
+	if err != nil {
+		return nil, err
+	}
+	if n := replaced(d.root, file); n != nil {
+		return nil, n.errorf("this is in use")
+	}
+	return compileMerged(d.name, d.root, file)
+}
+
+// replaced returns a setting of base that over would replace, or nil.
+func replaced(base, over *node) *node {
+	if over.kind != mapping && base.kind != null {
+		return base
+	}
+	for _, o := range over.entries {
+		if n := replaced(base.get(o.key), o); n != nil {
+			return n
+		}
+	}
+	return nil
+}
+
+func compileMerged(name string, base, file *node) (*Dialect, error) {
 	root := merge(base, file)
 	d, err := compile(root)
 	if err != nil {
@@ -143,6 +184,7 @@ func Parse(name string, text []byte) (*Dialect, error) {
 		return nil, d.noRefunds
 	}
 	d.name, d.checksum = name, checksum(root, settings[1:]...) // what it extends is in the other settings by now
+	d.root = root
 	d.refundChecksum = checksum(root, refundKey)
 	return d, nil
 }

@@ -542,6 +542,7 @@ paths:
         - {name: since, in: query, description: "Leave out earlier payments.", schema: {type: string, format: date-time}}
         - {name: until, in: query, description: "Leave out the payments from this time on.", schema: {type: string, format: date-time}}
         - {name: earlierOpen, in: query, description: "Include the payments from before `since` that have not ended.", schema: {type: string, enum: ['1', '0', 'true', 'false']}}
+        - {name: leftInDoubt, in: query, description: "Begin with the payments that a restore has left in doubt, in the state in-doubt. A lost one has partner 0, and an amount only if it has one booking.", schema: {type: string, enum: ['1', '0', 'true', 'false']}}
         - {name: kind, in: query, description: "Only these kinds.", schema: {type: array, items: {type: string, enum: [redirect, debit, refund]}}}
       responses:
         '200': {description: "The payments.", content: {application/x-ndjson: {schema: {type: string}}}}
@@ -728,7 +729,7 @@ paths:
   /api/v1/in-doubt:
     get:
       operationId: inDoubt
-      summary: The payments that are in doubt or being reversed. Those with a decision that waits for approval come first, then the oldest 200.
+      summary: The payments that are in doubt or being reversed. Those with a decision that waits for approval come first, then the oldest 200. Those that a restore has left in doubt fill up these 200.
       parameters: [{name: payment, in: query, description: "List only this payment, if it is in doubt or being reversed.", schema: {type: string}}]
       responses:
         '200':
@@ -792,7 +793,7 @@ paths:
   /api/v1/disagreements/close:
     post:
       operationId: closeDisagreements
-      summary: Close up to 10,000 disagreements with one audit event. Lost refunds, and those for which the list had no room, stay open.
+      summary: Close up to 10,000 disagreements with one audit event. Lost refunds, and those for which the list had no room, stay open. During a hold, so do lost bookings without a payment ID.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CloseManyRequest'}}}}
       responses:
@@ -1868,6 +1869,7 @@ components:
       required: [disagreements, unlisted]
       properties:
         unlisted: {type: integer, minimum: 0, description: "Further answers of the core for which the list, which holds 10,000, had no room."}
+        searchedUntil: {type: string, format: date-time, description: "Payments created from then on were not searched for repeats. Missing: all were."}
         disagreements:
           type: array
           items:
@@ -1878,6 +1880,13 @@ components:
               payment: {type: string, description: "The payment's number, which the core's records have too; the reference if no payment has it."}
               state: {type: string, description: "The payment's state when the core first said it; none if there is no such payment."}
               said: {type: string, enum: [approved, declined, in-doubt, reversed, other-debit, debited, debited-twice, missing, refunded, other-refund, refunded-twice, refund-debited], description: "What the core said."}
+              repeats:
+                type: object
+                description: Of an open booking that a restore may have lost, the later payments with its idempotency key or, if that is unknown, its amount.
+                additionalProperties: false
+                properties:
+                  payments: {type: array, items: {type: string, format: uuid}, description: "The oldest 10."}
+                  more: {type: integer, description: "How many are not named."}
               fromFile: {type: boolean, description: "A reconciliation found it in the core's end-of-day file."}
               reference: {type: string, description: "Field 37; only with fromFile."}
               debitedMinor: {type: integer, description: "What the core has taken, or returned as a refund, in minor units; only with fromFile."}
@@ -2808,6 +2817,7 @@ components:
         stalled: {type: boolean}
         open: {type: integer, description: "Payments not yet final."}
         inDoubt: {type: integer}
+        leftInDoubt: {type: integer, description: "Those of inDoubt that a restore has left, about which the core is not asked."}
         outbox: {type: integer, description: "Notifications not yet delivered."}
         outboxLagSeconds: {type: integer, description: "How long the oldest webhook has waited at the leader for its first attempt. Missing: less than a second."}
         disagreements: {type: integer, description: "Answers of the core that contradict a payment's final state and that no operator has closed."}

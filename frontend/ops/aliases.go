@@ -64,6 +64,7 @@ type (
 	Condition             = health.Condition
 	Health                = api.Health
 	Imported              = api.Imported
+	Repeats               = api.Repeats
 	InDoubt               = api.InDoubt
 	Instance              = api.Instance
 	LeadRequest           = api.LeadRequest

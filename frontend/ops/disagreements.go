@@ -24,21 +24,26 @@ func (p *port) disagreements(w http.ResponseWriter, r *http.Request) {
 		fail(w, p.noJournal("subject.disagreements"))
 		return
 	}
-	out := Disagreements{Disagreements: make([]Disagreement, 0, len(all)), Unlisted: unlisted}
+	repeats, until := p.findRepeats()
+	out := Disagreements{Disagreements: make([]Disagreement, 0, len(all)), Unlisted: unlisted, SearchedUntil: until}
 	for _, c := range all {
 		if c.Closed == 0 || closed {
-			name := c.Payment.String()
-			if c.Payment == (journal.PaymentID{}) {
-				name = c.Reference
-			}
+			name := listedName(&c)
 			out.Disagreements = append(out.Disagreements, Disagreement{
 				Payment: name, State: c.State.String(), Said: c.Said, ResponseCode: c.ResponseCode, First: timeOf(c.First), Last: timeOf(c.Last),
 				Times: c.Times, Closed: timeOrNil(c.Closed), Operator: c.Operator, Reason: c.Reason,
-				FromFile: c.FromFile, Reference: c.Reference, DebitedMinor: c.Debited.Minor, Currency: c.Debited.Currency,
+				FromFile: c.FromFile, Reference: c.Reference, DebitedMinor: c.Debited.Minor, Currency: c.Debited.Currency, Repeats: repeats[name],
 			})
 		}
 	}
 	answer(w, http.StatusOK, out)
+}
+
+func listedName(c *journal.Contradiction) string {
+	if c.Unmatched() {
+		return c.Reference
+	}
+	return c.Payment.String()
 }
 
 // closeDisagreement closes what the core said about a payment, once an operator has settled it with the core's people.
@@ -129,7 +134,12 @@ func (p *port) previewRefundOf(refund *journal.Contradiction, of []byte) (senten
 func (p *port) listedAs(reference string) (payment []byte, unknown string) {
 	all, _, _ := p.Bank.Contradictions() // previewClose reports the error
 	for _, c := range all {
-		if c.Reference == reference && c.Payment != (journal.PaymentID{}) {
+		if c.Reference == reference && c.Unmatched() && c.Closed == 0 { // it has no other name
+			return nil, reference
+		}
+	}
+	for _, c := range all {
+		if c.Reference == reference && !c.Unmatched() {
 			return c.Payment[:], ""
 		}
 	}
@@ -195,6 +205,9 @@ func (p *port) previewClose(closing *command.CloseContradictions) (open bool, ef
 			return false, nil, err
 		}
 		effect = append(append(effect, phrase.New("effect.payment-stays")), counted...)
+		if closing.Reference != "" && p.countUnmatched() > 0 {
+			effect = append(effect, phrase.Warning(phrase.New("effect.repeats-unlisted")))
+		}
 		if now.State.Final() && now.Reason != journal.ReasonRestored {
 			effect = append(effect, markEffect(closing.StateStands))
 		}

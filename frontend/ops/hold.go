@@ -80,7 +80,7 @@ func (p *port) nextStep(h *Hold) *phrase.Phrase {
 			return phrase.New("hold.next-counted-file", "command", next+" --count N")
 		}
 		return phrase.New("hold.next-file", "command", next)
-	case h.Open > 0:
+	case h.Open > p.keptOpen(h):
 		return phrase.New("hold.next-close", "n", h.Open)
 	case h.Gap.To.IsZero():
 		return phrase.New("hold.next-no-end", "time", h.Gap.From)
@@ -88,6 +88,18 @@ func (p *port) nextStep(h *Hold) *phrase.Phrase {
 		return phrase.New("hold.next-release")
 	}
 	return phrase.New("hold.next-again")
+}
+
+// keptOpen counts the disagreements that should outlast the hold, so that their repeats are listed. A refund should not, because
+// only its closing counts it against its original.
+func (p *port) keptOpen(h *Hold) (n uint64) {
+	all, _, _ := p.Bank.Contradictions() // a worker has no hold
+	for _, c := range all {
+		if h.Unidentified && c.Closed == 0 && c.Unmatched() && !c.LostRefund() {
+			n++
+		}
+	}
+	return n
 }
 
 func (p *port) showHold(w http.ResponseWriter, _ *http.Request) {
@@ -186,12 +198,16 @@ func (p *port) previewCloseMany(many *command.CloseManyContradictions) (effect s
 		return nil, err
 	}
 	all, _, err := p.Bank.Contradictions()
-	closing, refunds, known := 0, 0, false
+	hold, _, _ := p.restoreState()
+	var closing, refunds, unmatched int
+	known := false
 	for i := range all {
 		switch c := &all[i]; {
 		case c.Closed != 0 || !c.Among(many):
 		case c.LostRefund():
 			refunds++
+		case hold.Unidentified && c.Unmatched():
+			unmatched++
 		default:
 			closing, known = closing+1, known || c.State != journal.StateNone
 		}
@@ -199,6 +215,7 @@ func (p *port) previewCloseMany(many *command.CloseManyContradictions) (effect s
 	switch {
 	case err != nil:
 		return nil, err
+	case closing == 0 && unmatched > 0: // no error, so that a script for restores goes on
 	case closing == 0 && refunds > 0:
 		return nil, api.Refuse("problem.only-lost-refunds", "n", refunds)
 	case closing == 0:
@@ -210,6 +227,11 @@ func (p *port) previewCloseMany(many *command.CloseManyContradictions) (effect s
 	}
 	if many.Lost {
 		effect = append(effect, phrase.New("effect.lost-stay-paid"))
+	}
+	if unmatched > 0 {
+		effect = append(effect, phrase.Warning(phrase.New("effect.unmatched-stay", "n", unmatched)))
+	} else if p.countUnmatched() > 0 {
+		effect = append(effect, phrase.Warning(phrase.New("effect.repeats-unlisted")))
 	}
 	if refunds > 0 {
 		effect = append(effect, phrase.Warning(phrase.New("effect.lost-refunds-stay", "n", refunds)))

@@ -13,6 +13,10 @@ import (
 // InDoubtListedMax is how many of the oldest payments in doubt are listed.
 const InDoubtListedMax = 200
 
+func countInDoubt(c *journal.Counts) uint64 {
+	return c.ByState[journal.StateInDoubt] + c.ByState[journal.StateReversing] + uint64(c.LeftInDoubt)
+}
+
 // inDoubt does not wait for a leader: the list matters most when something has failed.
 func (p *port) inDoubt(w http.ResponseWriter, r *http.Request) {
 	var oldest []journal.Payment
@@ -24,10 +28,15 @@ func (p *port) inDoubt(w http.ResponseWriter, r *http.Request) {
 		fail(w, p.noJournal("subject.payments"))
 		return
 	}
+	for _, id := range p.idsLeftInDoubt(InDoubtListedMax - len(oldest)) {
+		if left, ok := p.paymentLeftInDoubt(id); ok {
+			oldest = append(oldest, left)
+		}
+	}
 	status, proposals := p.Bank.Status(), p.Records.Proposals()
 	out := InDoubt{
 		Payments: []Payment{}, Proposals: []Proposal{}, Approval: p.Levers != nil && p.Levers.Approval(), Obstacle: status.Obstacle, Leading: status.Role == "leader",
-		ObstaclePhrase: status.ObstaclePhrase, All: status.Counts.ByState[journal.StateInDoubt] + status.Counts.ByState[journal.StateReversing],
+		ObstaclePhrase: status.ObstaclePhrase, All: countInDoubt(&status.Counts),
 	}
 	listed, err := p.listInDoubt(r.URL.Query().Get("payment"), proposals, oldest)
 	if err != nil {
@@ -62,6 +71,8 @@ func (p *port) listInDoubt(asked string, proposals []journal.Proposal, oldest []
 		}
 		if found && payment.State.Resolvable() {
 			listed = append(listed, payment)
+		} else if left, ok := p.paymentLeftInDoubt(id); ok {
+			listed = append(listed, left)
 		}
 	}
 	return append(listed, slices.DeleteFunc(oldest, func(q journal.Payment) bool { return slices.Contains(named, q.ID) })...), nil

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"bytes"
 	"cmp"
 	"net/http"
 	"slices"
@@ -27,6 +28,43 @@ func (p *port) leftInDoubt() (all []LeftInDoubt) {
 		}
 	})
 	return all
+}
+
+// idsLeftInDoubt returns at most limit of the payments that restores have left in doubt, sorted.
+func (p *port) idsLeftInDoubt(limit int) (ids []journal.PaymentID) {
+	_ = p.view(func(m *journal.Machine) {
+		for d := range m.Doubts {
+			if len(ids) >= limit {
+				break
+			}
+			ids = append(ids, d.ID)
+		}
+	})
+	slices.SortFunc(ids, func(a, b journal.PaymentID) int { return bytes.Compare(a[:], b[:]) })
+	return ids
+}
+
+// paymentLeftInDoubt returns the payment as lists show it. A lost one has only what its id and its booking tell.
+func (p *port) paymentLeftInDoubt(id journal.PaymentID) (q journal.Payment, inDoubt bool) {
+	var d *journal.Doubt
+	_ = p.view(func(m *journal.Machine) {
+		d = m.Doubt(id)
+		q, _ = m.Payment(id)
+	})
+	if d == nil || d.Version != 0 {
+		return q, false
+	}
+	if !d.Open {
+		q = journal.Payment{ID: id, Reason: journal.ReasonRestored, Amount: d.Booked(), Created: id.Made(), Changed: id.Made()}
+		if d.Booking.GetSaid() == journal.SaidRefunded {
+			q.Kind = journal.KindRefund
+		} else if id.MayBeExpress() {
+			q.Kind = journal.KindDebit
+		}
+	}
+	q.State = journal.StateInDoubt
+	q.Wire.RRN = d.Booking.GetReference()
+	return q, true
 }
 
 // isLeftInDoubt reports whether a decision about this name is for resolveLost.

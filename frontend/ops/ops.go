@@ -123,6 +123,8 @@ type Config struct {
 	Checked func()
 	// HoldNeedsCount lets a file end the hold after a restore only if it is Coverage.Counted.
 	HoldNeedsCount bool
+	// SafeguardsOff says what the node's settings leave unprotected. The status has each as a condition, but not as advice.
+	SafeguardsOff []*phrase.Phrase
 	// Drill says that the node was restored for practice.
 	Drill bool
 	// ArchiveStatus returns what this node knows of the archive; it may be nil, or return nil.

@@ -31,6 +31,9 @@ func paymentOf(q *journal.Payment) Payment {
 
 // parentOf returns the mandate of a debit, or the original of a refund.
 func parentOf(q *journal.Payment) (mandate, original string) {
+	if q.Lost() {
+		return "", ""
+	}
 	switch q.Kind {
 	case journal.KindDebit:
 		return q.Parent.String(), ""
@@ -47,6 +50,8 @@ var paymentKinds = []journal.Kind{journal.KindRedirect, journal.KindDebit, journ
 type paymentFilter struct {
 	cluster.PaymentRange
 	kinds []journal.Kind
+	// leftInDoubt adds what a restore has left in doubt. Reconciliation must not take a lost payment for a known one.
+	leftInDoubt bool
 }
 
 func paymentFilterOf(r *http.Request) (f paymentFilter, err error) {
@@ -69,6 +74,9 @@ func paymentFilterOf(r *http.Request) (f paymentFilter, err error) {
 	if f.kinds == nil {
 		f.kinds = paymentKinds
 	}
+	if f.leftInDoubt, err = boolParameter(r, "leftInDoubt"); err != nil {
+		return f, err
+	}
 	f.EarlierOpen, err = boolParameter(r, "earlierOpen")
 	return f, err
 }
@@ -81,6 +89,19 @@ func (p *port) listPayments(r cluster.PaymentRange, f func(journal.Payment) bool
 	return p.Bank.Payments(func(q journal.Payment) bool { return !r.Contains(&q) || f(q) })
 }
 
+// listWithLeftInDoubt is listPayments, but begins with the payments of the range that a restore has left in doubt.
+func (p *port) listWithLeftInDoubt(r cluster.PaymentRange, f func(journal.Payment) bool) error {
+	listed := map[journal.PaymentID]bool{}
+	for _, id := range p.idsLeftInDoubt(p.Bank.Status().Counts.LeftInDoubt) {
+		q, inDoubt := p.paymentLeftInDoubt(id)
+		listed[id] = inDoubt && r.Contains(&q)
+		if listed[id] && !f(q) {
+			return nil
+		}
+	}
+	return p.listPayments(r, func(q journal.Payment) bool { return listed[q.ID] || f(q) })
+}
+
 // payments streams the journal line by line, so that a slow reader holds up neither the node nor its memory.
 func (p *port) payments(w http.ResponseWriter, r *http.Request) {
 	filter, err := paymentFilterOf(r)
@@ -91,7 +112,11 @@ func (p *port) payments(w http.ResponseWriter, r *http.Request) {
 	out := bufio.NewWriterSize(newDeadlineWriter(w), 64<<10)
 	lines := json.NewEncoder(out)
 	w.Header().Set("Content-Type", "application/x-ndjson")
-	err = p.listPayments(filter.PaymentRange, func(q journal.Payment) bool {
+	list := p.listPayments
+	if filter.leftInDoubt {
+		list = p.listWithLeftInDoubt
+	}
+	err = list(filter.PaymentRange, func(q journal.Payment) bool {
 		return r.Context().Err() == nil && (!slices.Contains(filter.kinds, q.Kind) || lines.Encode(new(paymentOf(&q))) == nil)
 	})
 	if errors.Is(err, cluster.ErrWorker) {

@@ -62,12 +62,13 @@ func (j *journalBank) must(c *journal.Command) {
 func (j *journalBank) paymentIn(state journal.State) journal.Payment {
 	j.t.Helper()
 	id := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(j.now)<<16|0x7000), 1<<63|j.count)
+	access, _ := j.m.Access(1)
 	for _, c := range []*journal.Command{
 		{Body: &command.Command_CreatePayment{CreatePayment: &command.CreatePayment{
 			PaymentId: id, Partner: 1, IdempotencyKey: id, RequestHash: id, AmountMinor: 1234, Currency: "CNY", CreditorAccount: "2", CreditorName: "Shop", ExpiresMs: int64(j.now) + 60_000,
 		}}},
 		{Body: &command.Command_Authorise{Authorise: &command.Authorise{
-			PaymentId: id, Node: 1, Incarnation: 1, Customer: 1, SessionEpoch: 1, SessionExpiresMs: int64(j.now) + 60_000, AmountMinor: 1234, Currency: "CNY",
+			PaymentId: id, Node: 1, Incarnation: 1, Customer: 1, SessionEpoch: uint64(access.Epoch), SessionExpiresMs: int64(j.now) + 60_000, AmountMinor: 1234, Currency: "CNY",
 			CreditorAccount: "2", CreditorName: "Shop", DebtorAccount: "1", Factor: command.Factor_FACTOR_TOTP, FactorStep: int64(j.count),
 		}}},
 		{Body: &command.Command_MarkInDoubt{MarkInDoubt: &command.MarkInDoubt{PaymentId: id}}},

@@ -20,6 +20,8 @@ type nodeStatus struct {
 	clock          *phrase.Phrase // Clock.Remedy
 	hold           *Hold          // nil: there is none, or this is a worker
 	closedByPlan   []string       // the classes that the active plan closes
+	unmatched      int            // open lost bookings without a payment ID
+	settingsNotes  sentences      // Config.SafeguardsOff
 	electing       bool           // calls wait for the next leader
 }
 
@@ -81,6 +83,7 @@ func (p *port) statusWith(leader *Status) (Status, bool) {
 	}
 	now.Health = p.health(now.local())
 	now.Drill = p.Drill
+	now.settingsNotes = p.SafeguardsOff
 	if p.ArchiveStatus != nil {
 		now.Archive = p.ArchiveStatus()
 	}
@@ -114,14 +117,14 @@ func (p *port) statusWith(leader *Status) (Status, bool) {
 }
 
 func (p *port) statusOf(s cluster.Status) nodeStatus {
-	out := nodeStatus{hold: p.hold(), electing: s.Electing, clock: s.Clock.Phrase.Or(s.Clock.Remedy)}
+	out := nodeStatus{hold: p.hold(), unmatched: p.countUnmatched(), electing: s.Electing, clock: s.Clock.Phrase.Or(s.Clock.Remedy)}
 	out.Status = Status{
 		Node: uint32(s.Node), Role: s.Role, Term: s.Replica.Term, Applied: s.Replica.AppliedIndex, Stamp: s.Stamp.Time().UTC(),
-		Seats: s.Gate.Taken, Limit: s.Gate.Limit, Stalled: s.Gate.Stalled, Open: s.Counts.Open - s.Counts.MandatesAwaiting,
+		Seats: s.Gate.Taken, Limit: s.Gate.Limit, Stalled: s.Gate.Stalled, Open: s.Counts.Open - s.Counts.MandatesAwaiting + s.Counts.LeftInDoubt,
 		Storage: storageOf(&s.Counts), Mandates: s.Counts.Mandates - s.Counts.MandatesAwaiting - s.Counts.MandatesToActivate,
 		Upgrade: UpgradeOf(s.Upgrade), OldHashes: s.Counts.OldHashes,
 		NoLimits: s.Counts.StoredMax > 0 && s.Counts.BankLimits == 0, ReferenceRange: s.Counts.ReferenceRange(),
-		Obstacle: s.Obstacle, InDoubt: s.Counts.ByState[journal.StateInDoubt] + s.Counts.ByState[journal.StateReversing],
+		Obstacle: s.Obstacle, InDoubt: countInDoubt(&s.Counts), LeftInDoubt: uint64(s.Counts.LeftInDoubt),
 		Outbox: s.Counts.Outbox, Disagreements: s.Counts.Contradictions + int(s.Counts.ContradictionsDropped), Waiting: s.Waiting,
 		Core: CoreStatusOf(s.Core), Disk: DiskStatusOf(&s.Replica), ObstaclePhrase: s.ObstaclePhrase,
 		Clock: ClockStatus{DeviationMillis: s.Clock.Deviation.Milliseconds(), Stopped: s.Clock.Stopped, Remedy: s.Clock.Remedy},

@@ -40,7 +40,7 @@ func (s *nodeStatus) advise(advice ...*phrase.Phrase) {
 
 // completeConditions adds those that are not in Advice, which programs expect to be empty while all is well.
 func (s *nodeStatus) completeConditions(leader *Status) {
-	all := slices.Concat(s.Conditions, s.memberConditions(), s.safeguardsOff())
+	all := slices.Concat(s.Conditions, s.memberConditions(), s.safeguardsOff(), health.All(s.settingsNotes))
 	if s.FiguresFrom != 0 {
 		all = append(all, onlyAtLeader(leader.Conditions, all)...)
 	}
@@ -173,7 +173,13 @@ func (s *nodeStatus) advisePayments() {
 			s.advise(s.hold.NextPhrase)
 		}
 	}
-	if s.InDoubt > 0 {
+	if s.LeftInDoubt > 0 {
+		s.advise(phrase.New("advice.left-in-doubt", "n", s.LeftInDoubt))
+	}
+	if s.unmatched > 0 {
+		s.advise(phrase.New("advice.unmatched", "n", s.unmatched))
+	}
+	if s.InDoubt > s.LeftInDoubt {
 		advice := phrase.New("advice.in-doubt")
 		if s.Obstacle != "" {
 			advice = phrase.Join("join.sentences", advice, phrase.New("advice.obstacle", "answer", s.ObstaclePhrase.Or(s.Obstacle)))

@@ -31,6 +31,7 @@ type Severity string
 // The severities.
 const (
 	SeverityOK      Severity = "ok"
+	SeverityNote    Severity = "note"    // a safeguard is off
 	SeverityWarning Severity = "warning" // it may be meant, or can wait
 	SeverityError   Severity = "error"   // the node would not start, or some of its clients could not use it
 )
@@ -63,6 +64,9 @@ func Check(ctx context.Context, c config.Config) []Finding {
 	k.checkScaling()
 	k.checkListeners()
 	k.checkNames(ctx)
+	for _, note := range c.SafeguardsOff() {
+		k.add(SeverityNote, "%s", note)
+	}
 	if c.HidesCustomers() {
 		k.add(SeverityWarning, "%s", config.HiddenCustomers)
 	}

@@ -28,7 +28,7 @@ func (*configCheck) Help() string {
   sudo -u netbank netbank config check --config /etc/netbank/netbank.yaml
 
 It takes the file and the flags of 'netbank serve', changes nothing, and also works while the node runs. Run it as the node's
-user, whose permissions count. It exits with 64 if there are errors; warnings alone do not fail it.`
+user, whose permissions count. It exits with 64 if there are errors; notes and warnings do not fail it.`
 }
 
 // Abridge leaves the same flags in --help as for serve.
@@ -53,7 +53,7 @@ func (c *configCheck) Run(t *terminal) error {
 		}
 		found[f.Severity] = append(found[f.Severity], c.Node.Explain(text))
 	}
-	for _, severity := range []agent.Severity{agent.SeverityOK, agent.SeverityWarning, agent.SeverityError} {
+	for _, severity := range []agent.Severity{agent.SeverityOK, agent.SeverityNote, agent.SeverityWarning, agent.SeverityError} {
 		for _, text := range found[severity] {
 			t.say("%-8s %v", severity, text)
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -57,6 +58,9 @@ func (c *coreCheck) Run(t *terminal) error {
 		return usage("%w", err)
 	}
 	fmt.Fprint(t.err, c.announcement(&cfg))
+	if len(c.WithoutPaymentID()) > 0 {
+		fmt.Fprintln(t.err, "The dialect sends no payment ID. Unless a promise is broken, all this is done once more with the ID in field 48.")
+	}
 	if !c.Yes && !t.person {
 		return usage("cannot ask for confirmation, because standard input is not a terminal; add --yes to move this money")
 	}
@@ -69,9 +73,13 @@ func (c *coreCheck) Run(t *terminal) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 	defer stop()
 	defer context.AfterFunc(ctx, func() { fmt.Fprintln(t.err, "Interrupted. Please wait while what was debited is reversed.") })()
-	report, err := c.check(ctx, cfg, config.ConnectOptions{Credentials: func() *config.CoreCredentials { return credentials }, Calls: 1})
+	options := config.ConnectOptions{Credentials: func() *config.CoreCredentials { return credentials }, Calls: 1}
+	report, err := c.check(ctx, cfg, options)
 	if err != nil {
 		return err
+	}
+	if len(c.WithoutPaymentID()) > 0 {
+		c.tryPaymentID(ctx, cfg, options, report)
 	}
 	text, err := json.Marshal(report)
 	if err != nil {
@@ -113,11 +121,15 @@ func (c *coreCheck) config() (cfg conformance.Config, err error) {
 	}
 	if c.Dialect != nil {
 		cfg.Recorder = new(corelink.Recorder)
-		if cfg.Codec, err = c.Dialect.Bind(dialect.Identity{Acquirer: c.CoreAcquirer, Terminal: c.CoreTerminal, Acceptor: c.CoreAcceptor}); err != nil {
+		if cfg.Codec, err = c.Dialect.Bind(c.identity()); err != nil {
 			return cfg, usage("%w", err)
 		}
 	}
 	return cfg, nil
+}
+
+func (c *coreCheck) identity() dialect.Identity {
+	return dialect.Identity{Acquirer: c.CoreAcquirer, Terminal: c.CoreTerminal, Acceptor: c.CoreAcceptor}
 }
 
 // announcement says what the check will move.
@@ -161,6 +173,63 @@ func (c *coreCheck) check(ctx context.Context, cfg conformance.Config, o config.
 	}
 	defer core.Close()
 	return conformance.Run(ctx, core, cfg), nil
+}
+
+// paymentIDFields has field 48 for each section of a dialect, as the presets' comments show it.
+var paymentIDFields = map[string]string{
+	"debit":  `"01{payment_id:LLL}"`,
+	"refund": `"01{payment_id:LLL}05{original_rrn:LLL}06{original_payment_id:LLL}"`,
+}
+
+// tryPaymentID repeats the check with the payment ID added, and adds its outcome to the report. That fails only if money is left.
+func (c *coreCheck) tryPaymentID(ctx context.Context, cfg conformance.Config, o config.ConnectOptions, r *conformance.Report) {
+	if !debitsWork(r) || ctx.Err() != nil {
+		return
+	}
+	var settings []conformance.Setting
+	for _, section := range c.WithoutPaymentID() {
+		settings = append(settings, conformance.Setting{Key: section + ".fields.48", Value: paymentIDFields[section]})
+	}
+	f := conformance.Finding{
+		Promise: "payment-id", Text: "The core gets the payment ID", Verdict: conformance.Warning,
+		Observed: "the dialect sends none, so a repeat after a restore can be booked twice; ",
+		Remedy:   "Ask the core's operators which field they can keep for their end-of-day file, and put {payment_id} there.",
+	}
+	trial, err := c.checkWith(ctx, cfg, o, settings)
+	switch {
+	case err != nil:
+		f.Observed += "field 48 was not tried: " + err.Error()
+	case debitsWork(trial) && ctx.Err() == nil:
+		f.Observed += "the core accepts it in field 48. Check that its end-of-day file has the ID"
+		f.Settings = settings
+	default:
+		f.Observed += fmt.Sprint("with it in field 48, ", cmp.Or(failureOf(trial), ctx.Err()))
+	}
+	if trial != nil {
+		r.References = append(r.References, trial.References...)
+		if slices.ContainsFunc(trial.References, func(ref conformance.Reference) bool { return ref.LeftMinor != 0 }) {
+			f.Verdict = conformance.Broken
+			r.Result = conformance.Failed
+		}
+	}
+	r.Findings = append(r.Findings, f)
+}
+
+func debitsWork(r *conformance.Report) bool {
+	return r.Result != conformance.Failed && r.Finding(conformance.Debit).Verdict == conformance.Holds
+}
+
+// checkWith is check with further settings in the dialect.
+func (c *coreCheck) checkWith(ctx context.Context, cfg conformance.Config, o config.ConnectOptions, more []conformance.Setting) (_ *conformance.Report, err error) {
+	trial := *c
+	if trial.Dialect, err = c.Dialect.Add([]byte(conformance.YAML(more))); err != nil {
+		return nil, err
+	}
+	if cfg.Codec, err = trial.Dialect.Bind(c.identity()); err != nil {
+		return nil, err
+	}
+	cfg.Recorder = new(corelink.Recorder)
+	return trial.check(ctx, cfg, o)
 }
 
 // failureOf returns the last line of a check that has not passed.

@@ -27,7 +27,7 @@ func (*disagreements) Help() string {
 Lists payments for which the core has said something that contradicts their final state in netbank. The state is not changed, so a customer may have
 been charged after being told that nothing was charged; other-debit means that the core has debited another amount, account or currency. Compare each
 payment with the core's records, and close it once it is settled. "netbank reconcile" adds what it finds in the core's end-of-day file; a debit that
-belongs to no payment is listed, and closed, by its reference.`
+belongs to no payment is listed, and closed, by its reference. After a restore, the later payments that may have repeated it are listed too.`
 }
 
 type disagreementsList struct {
@@ -62,6 +62,7 @@ func (c *disagreementsList) Run(t *terminal) error {
 			fmt.Fprintln(table, line)
 		}
 		_ = table.Flush()
+		t.printRepeats(&all)
 		if all.Unlisted > 0 {
 			t.say("The list had no room for %d more answers of the core or lines of its files. Compare all payments of that time with the core's records, then run:", all.Unlisted)
 			c.command(t, `netbank disagreements close unlisted --reason "all payments compared"`)
@@ -69,11 +70,27 @@ func (c *disagreementsList) Run(t *terminal) error {
 	})
 }
 
+func (t *terminal) printRepeats(all *ops.Disagreements) {
+	for _, d := range all.Disagreements {
+		if d.Repeats == nil || len(d.Repeats.Payments) == 0 {
+			continue
+		}
+		t.say("\nLater payments that may have repeated %s:", d.Payment)
+		tellIndented(t, strings.Join(d.Repeats.Payments, "\n"))
+		if d.Repeats.More > 0 {
+			t.say("    and %d more of that amount, which `netbank payments` lists", d.Repeats.More)
+		}
+	}
+	if !all.SearchedUntil.IsZero() {
+		t.say("Not all later payments were searched for repeats. `netbank payments --since %s` lists the rest.", localExact(all.SearchedUntil))
+	}
+}
+
 type disagreementsClose struct {
 	changeCommand
 	Payment  string `arg:"" optional:"" help:"The payment's number or the reference, as the list shows it; or \"unlisted\" for all for which the list had no room."`
 	All      bool   `help:"Close all that are on the list, except lost refunds."`
-	Lost     bool   `help:"Close all debits and payments that the core has booked and the journal lacks, as after a restore."`
+	Lost     bool   `help:"Close all debits and payments that the core has booked and the journal lacks, as after a restore. During the hold, those without a payment ID stay open."`
 	RefundOf string `help:"Of a lost refund: the number of its original payment, against which it is then counted." placeholder:"PAYMENT"`
 
 	StateStands bool `help:"The core's books agree with the payment's state in netbank, so it can be refunded. Can also be given after closing."`

@@ -89,6 +89,8 @@ var table = []Row{
 	row("held", Warning, Cluster, "advice.restored", "advice.restored-held",
 		"hold.next-file", "hold.next-counted-file", "hold.next-close", "hold.next-no-end", "hold.next-release", "hold.next-again"),
 	row("in-doubt", Warning, Cluster, "advice.in-doubt"),
+	row("left-in-doubt", Warning, Cluster, "advice.left-in-doubt"),
+	row("unmatched-bookings", Warning, Cluster, "advice.unmatched"),
 	row("disagreements", Warning, Cluster, "advice.disagreements"),
 	row("journal-filling", Warning, Cluster, "advice.stored"),
 	row(ClassClosed, Note, Cluster, "advice.closed"),
@@ -132,6 +134,8 @@ var table = []Row{
 	// Safeguards that are off.
 	row("single-node", Note, Cluster, "advice.alone"),
 	row("no-archive", Note, Cluster, "advice.no-archive"),
+	row("no-payment-id", Note, Cluster, "advice.no-payment-id"),
+	row("no-hold-payments", Note, Cluster, "advice.no-hold-payments"),
 	row("no-limits", Note, Cluster, "advice.no-limits"),
 	row("no-import-approval", Note, Cluster, "advice.no-import-approval"),
 

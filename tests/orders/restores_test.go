@@ -5,6 +5,7 @@ package orders
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -123,9 +124,26 @@ func (b *bank) reconcile() {
 	} else if strings.Contains(said, "held after a restore") {
 		b.T.Errorf("the whole file has not ended the hold: %v", s)
 	}
+	b.checkNothingForgotten(file)
 	b.decideTogether(b.Bank, "payments", "resolve", "unbooked", "--not-charged")
 	b.each((*sequence).repeatLost)
 }
+
+// checkNothingForgotten wants every debit in the core's file on the list of payments, and those in doubt counted in the status.
+func (b *bank) checkNothingForgotten(file string) {
+	listed := b.Operate(0, []string{"payments", "--all"})
+	for line := range strings.Lines(file) {
+		if strings.Contains(line, ",debited") && !strings.Contains(listed, paymentID.FindString(line)) {
+			b.T.Errorf("the list of payments lacks the booking %s", line)
+		}
+	}
+	inDoubt := strings.Count(listed, `"state":"in-doubt"`) + strings.Count(listed, `"state":"reversing"`)
+	if said, _ := b.sequences[0].command(operator, "status"); !strings.Contains(said, fmt.Sprintf(" %d of them in doubt", inDoubt)) {
+		b.T.Errorf("%d payments are listed as in doubt, and the status is:\n%s", inDoubt, said)
+	}
+}
+
+var paymentID = regexp.MustCompile(`[0-9a-f-]{36}`)
 
 // decideTogether runs a command at a node, and has it approved if that is needed.
 func (b *bank) decideTogether(at *banktest.Bank, args ...string) {

@@ -73,6 +73,7 @@ var limitSources = map[string]string{
 	"blocks of a customer, locks of a partner":   "cluster/journal BlocksMax",
 	"entries of `netbank audit`":                 "cluster/journal Limits.Acts",
 	"entries of `netbank disagreements`":         "cluster/journal Limits.Contradictions",
+	"search for repeats of lost bookings":        "frontend/ops repeatsSearchedMax repeatsNamedMax",
 	"stored contingency plans":                   "cluster/journal PlansMax",
 	"a join token":                               "frontend/ops TokenUsesMax TokenLifetimeMax",
 	"readers of the feed of events, at one node": "frontend/ops EventReadersMax",

@@ -106,13 +106,42 @@ func TestCoreCheck_PassesGoodHosts(t *testing.T) {
 		})
 	}
 	for _, wire := range []string{"netbank", "iso1987-ascii", "iso1987-bcd", "unionpay", "iso1993-ascii"} {
-		f(wire, "{}")
+		f(wire, `{"paymentIDs":true}`)
 	}
 	f("netbank", `{"addFields":[15,44,60,100,102,128],"approvalCode":"08","bareInquiries":true,"maskAccount":true,"latencyMillis":5}`, "code 08")
-	f("iso1987-ascii", `{"forgetEarlyReversals":true}`, "warning", "the repeated reversal undid it")
-	f("iso1987-ascii", `{"forgetEarlyReversals":true,"unknownReversalCode":"00"}`, "warning", "the repeated reversal undid it")
+	f("iso1987-ascii", `{"paymentIDs":true,"forgetEarlyReversals":true}`, "warning", "the repeated reversal undid it")
+	f("iso1987-ascii", `{"paymentIDs":true,"forgetEarlyReversals":true,"unknownReversalCode":"00"}`, "warning", "the repeated reversal undid it")
 	f("netbank", `{"forgetEarlyReversals":true}`, "warning", "the repeated reversal undid it")
 	f("netbank", `{"unknownReversalCode":"25"}`, "warning", `reversal.codes."25": not-found`)
+}
+
+func TestCoreCheck_TriesThePaymentID(t *testing.T) {
+	c := newCheckCases(t)
+	defer c.running.Wait()
+	f := func(wire, hostFlags string, more ...string) {
+		c.run(wire, `--behaviour {"paymentIDs":true} `+hostFlags, func(t *testing.T, host *programs.Host, flags []string) {
+			flags = append(flags, more...)
+			out := coreCheck(t, 0, flags, "once more with the ID", "the core accepts it in field 48")
+			t.Log(out)
+			again := coreCheck(t, 0, append(flags, "--core-dialect", printedDialect(t, out)))
+			if strings.Contains(again, "payment ID") {
+				t.Errorf("the printed lines do not add the ID:\n%s", again)
+			}
+			leftAtHost(t, host, out+again, 0)
+		})
+	}
+	f("iso1987-ascii", "", "--core-refunds")
+	f("iso1987-bcd", "", "--core-refunds")
+	f("iso1987-bcd", "--currency=text", "--core-dialect=iso1987-pos")
+	f("iso1993-ascii", "", "--core-refunds")
+	f("unionpay", "")
+	c.run("iso1987-ascii", "{}", func(t *testing.T, host *programs.Host, flags []string) {
+		out := coreCheck(t, 0, flags, "warning     The core gets the payment ID", "with it in field 48, the core has failed", "Passed")
+		if strings.Contains(out, "extends:") {
+			t.Errorf("lines that the core refuses are suggested:\n%s", out)
+		}
+		leftAtHost(t, host, out, 0)
+	})
 }
 
 func TestCoreCheck_NamesFaults(t *testing.T) {
@@ -160,13 +189,13 @@ func TestCoreCheck_Refunds(t *testing.T) {
 		})
 	}
 	for _, wire := range []string{"netbank", "iso1987-ascii", "iso1987-bcd", "iso1993-ascii"} {
-		f(wire, "{}", 0, "CNY 0.50 was credited", "holds       A refund above its debit is declined")
+		f(wire, `{"paymentIDs":true}`, 0, "CNY 0.50 was credited", "holds       A refund above its debit is declined")
 	}
 	f("unionpay", "{}", 64, "--core-refunds", "the dialect has none")
 	f("netbank", `{"refundsAsDebits":true}`, 1, "broken: refund\n", "CNY 0.50 was debited", "leave out --core-refunds")
 	f("netbank", `{"bareInquiries":true}`, 0, "warning     An inquiry finds the refund")
 	f("iso1987-ascii", `{"omitFields":[3]}`, 1, "broken: refund\n", "field 3")
-	f("iso1987-ascii", `{"forgetEarlyReversals":true}`, 0, "warning     A refund that follows its reversal")
+	f("iso1987-ascii", `{"paymentIDs":true,"forgetEarlyReversals":true}`, 0, "warning     A refund that follows its reversal")
 }
 
 func TestCoreCheck_PassesWithTheSettingsThatItPrints(t *testing.T) {

@@ -22,6 +22,16 @@ func TestHost_Presets(t *testing.T) {
 	})
 }
 
+func TestHost_APresetWithoutPaymentIDsSaysSo(t *testing.T) {
+	t.Parallel()
+	cases := hostCases{t: t}
+	defer cases.wait()
+	cases.run("iso1987-ascii", hostSetup{preset: "iso1987-ascii"}, func(r *hostRig) {
+		r.isPaid(r.pay())
+		r.prints("status", "[no-payment-id]")
+	})
+}
+
 // everyOperationWorks tries debit, decline, balance, and the recovery from a lost answer and from a lost debit.
 func everyOperationWorks(r *hostRig) {
 	paid := r.pay()

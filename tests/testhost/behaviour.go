@@ -41,6 +41,7 @@ type behaviour struct {
 	OmitFields      []int `json:"omitFields"`
 	RewriteFields   []int `json:"rewriteFields"`
 	MaskAccount     bool  `json:"maskAccount"`
+	PaymentIDs      bool  `json:"paymentIDs"`
 	FreeText        bool  `json:"freeText"`
 	TruncateAnswers bool  `json:"truncateAnswers"`
 

@@ -67,6 +67,7 @@
 //	omitFields [7]           answers lack these fields; like the next four, this spares network messages
 //	rewriteFields [7,11,32]  answers have the host's own values in these fields
 //	maskAccount true         answers have asterisks in the middle of field 2
+//	paymentIDs true          requests may have field 48 on every wire
 //	freeText true            answers have free text in field 48
 //	truncateAnswers true     answers to debits end in the middle of their last field
 //	repeatDebits true        a repeated debit is booked again

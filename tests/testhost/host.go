@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -116,7 +117,11 @@ func (h *host) transact(op *operation, m message) (message, error) {
 	if w.books(op) && len(h.ignored) < b.IgnorePayments {
 		h.ignored[m[37]] = true
 	}
-	err := w.check(op, m)
+	checked := maps.Clone(m)
+	if b.PaymentIDs && !slices.Contains(op.fields, 48) {
+		delete(checked, 48)
+	}
+	err := w.check(op, checked)
 	if b.EveryCode != "" {
 		answer[39] = b.EveryCode
 	} else if err == nil && !h.ignored[m[37]] {

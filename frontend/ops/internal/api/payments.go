@@ -36,7 +36,7 @@ type Payment struct {
 
 // InDoubt is the answer of GET /api/v1/in-doubt.
 type InDoubt struct {
-	// Payments are in doubt or being reversed: first those that have a proposal, then the oldest.
+	// Payments are in doubt or being reversed: first those that have a proposal, then the oldest, then those that a restore has left.
 	Payments  []Payment  `json:"payments"`
 	All       uint64     `json:"all"` // including those that are not listed
 	Proposals []Proposal `json:"proposals"`
@@ -79,6 +79,8 @@ type Proposal struct {
 type Disagreements struct {
 	Disagreements []Disagreement `json:"disagreements"` // oldest first
 	Unlisted      uint64         `json:"unlisted"`      // further ones, for which the list had no room
+	// SearchedUntil says that payments created from then on were not searched for repeats; missing: all were.
+	SearchedUntil time.Time `json:"searchedUntil,omitzero"`
 }
 
 // Disagreement is a payment whose final state the core has contradicted. A person must compare it with the core's
@@ -95,10 +97,17 @@ type Disagreement struct {
 	Operator     string     `json:"operator,omitempty"`
 	Reason       string     `json:"reason,omitempty"` // why it was closed
 	// FromFile says that `netbank reconcile` found it. Only then are the fields below set.
-	FromFile     bool   `json:"fromFile,omitempty"`
-	Reference    string `json:"reference,omitempty"`
-	DebitedMinor int64  `json:"debitedMinor,omitzero"` // what the core has taken
-	Currency     string `json:"currency,omitempty"`
+	FromFile     bool     `json:"fromFile,omitempty"`
+	Reference    string   `json:"reference,omitempty"`
+	DebitedMinor int64    `json:"debitedMinor,omitzero"` // what the core has taken
+	Currency     string   `json:"currency,omitempty"`
+	Repeats      *Repeats `json:"repeats,omitempty"` // only of an open booking that a restore may have lost
+}
+
+// Repeats are the later payments that may have repeated a booking whose payment a restore has lost.
+type Repeats struct {
+	Payments []string `json:"payments,omitempty"` // the oldest
+	More     int      `json:"more,omitzero"`      // how many are not named
 }
 
 // CloseRequest is the body of POST /api/v1/disagreements/{payment}/close.

@@ -31,6 +31,7 @@ type Status struct {
 	Stalled       bool          `json:"stalled"`
 	Open          int           `json:"open"`                 // payments not yet final
 	InDoubt       uint64        `json:"inDoubt"`              // in doubt or being reversed
+	LeftInDoubt   uint64        `json:"leftInDoubt,omitzero"` // those of InDoubt that a restore has left, about which the core is not asked
 	Obstacle      string        `json:"obstacle,omitempty"`   // the core's last answer that left a payment in doubt; only on the leader
 	Outbox        int           `json:"outbox"`               // notifications not yet delivered
 	Disagreements int           `json:"disagreements"`        // open ones: answers of the core that contradict a payment's final state

@@ -26,6 +26,7 @@ type doubtsView struct {
 	All           bool // closed ones are listed too
 	Open          uint64
 	Unlisted      uint64
+	SearchedUntil time.Time
 	Disagreements []disagreementView
 	More          string // the address of the next page; empty: there is none
 }
@@ -52,7 +53,7 @@ func (p *Console) doubtsPage(w http.ResponseWriter, r *http.Request) {
 	}
 	for _, d := range withProposals(&doubts) {
 		v.Payments = append(v.Payments,
-			doubtView{d, api.AmountText(d.Minor, d.Currency), time.UnixMilli(d.Granted), d.Proposal != nil && d.Proposal.Operator == who.Name})
+			doubtView{d, api.AmountText(d.Minor, d.Currency), time.UnixMilli(cmp.Or(d.Granted, d.Created)), d.Proposal != nil && d.Proposal.Operator == who.Name})
 	}
 	var found api.Disagreements
 	wrong := p.get(r, "/api/v1/disagreements?all="+strconv.FormatBool(v.All), &found)
@@ -67,6 +68,7 @@ func (p *Console) doubtsPage(w http.ResponseWriter, r *http.Request) {
 // list takes the page of disagreements that ?skip= asks for.
 func (v *doubtsView) list(l locale, r *http.Request, found *api.Disagreements) {
 	v.Listed, v.Unlisted, v.Open = true, found.Unlisted, found.Unlisted
+	v.SearchedUntil = found.SearchedUntil
 	all := found.Disagreements
 	for i := range all {
 		if all[i].Closed == nil {
