@@ -26,6 +26,8 @@ const WatchFor = 3 * time.Second
 // never is later than every time of the journal.
 const never = journal.Millis(math.MaxInt64)
 
+const deletedAdvice = "If objects were deleted from a bucket with versions, see docs/backup.md#with-object-lock"
+
 var errNoSnapshot = errors.New("has no snapshot")
 
 // Plan is what a restore reads: a snapshot, and the log after it.
@@ -68,7 +70,8 @@ func (a *Archive) plan(ctx context.Context, g generation, until journal.Millis) 
 		return nil, err
 	}
 	if len(snapshots) == 0 {
-		return nil, fmt.Errorf("generation %s of %s %w; wait until its cluster has written one, or name another --generation", g, a, errNoSnapshot)
+		return nil, fmt.Errorf("generation %s of %s %w; wait until its cluster has written one, or name another --generation. %s",
+			g, a, errNoSnapshot, deletedAdvice)
 	}
 	at := newestUntil(snapshots, until)
 	if at < 0 {
@@ -276,8 +279,7 @@ func (a *Archive) choose(ctx context.Context, name string, until journal.Millis)
 }
 
 func (a *Archive) empty() error {
-	return fmt.Errorf("there is no archive at %s; check the name, and that its storage is mounted. "+
-		"If objects were deleted from a bucket with versions, see docs/backup.md#with-object-lock", a)
+	return fmt.Errorf("there is no archive at %s; check the name, and that its storage is mounted. %s", a, deletedAdvice)
 }
 
 // lastWritten returns when a generation's cluster last wrote to it.

@@ -147,7 +147,7 @@ func (a *Archive) checkOldBank(ctx context.Context, own generation, atRestore La
 			if written {
 				return fmt.Errorf("%w (%s, at %s), so this node serves nothing. For a test, delete its data directory, and restore with --drill. "+
 					"To replace the old bank, stop all its nodes, and restore again from the archive. To stop it from here, and lose what it has done since, "+
-					"delete the file superseded, and start with --archive-take-over=%s", ErrOldBankWrites, folder, moment(at), own)
+					"delete the file superseded, and set --archive-take-over to %s", ErrOldBankWrites, folder, moment(at), own)
 			}
 		}
 		if quiet {

@@ -31,7 +31,7 @@ func (b *Bank) wantRefused(dir string, flags ...string) string {
 	b.T.Helper()
 	node := b.runBeside(dir, func(*Bank) { b.T.Fatal("the copy serves") }, flags...)
 	b.wantExit(node, exit.CodeDirectory, oldBankWrites)
-	return regexp.MustCompile(`--archive-take-over=[\w-]+`).FindString(node.Tail())
+	return strings.Replace(regexp.MustCompile(`--archive-take-over to [\w-]+`).FindString(node.Tail()), " to ", "=", 1)
 }
 
 // wantUntouched checks that the bank pays, and that no other generation has written to its archive.

@@ -63,11 +63,11 @@ func (b *twoBanks) restoreFirst(from string) *testNode {
 func (b *twoBanks) wantRefused(n *testNode) string {
 	b.launch(n)
 	code := n.Exit(b.T, time.Minute)
-	flag := regexp.MustCompile(`--archive-take-over=[\w-]+`).FindString(n.Tail())
+	flag := regexp.MustCompile(`--archive-take-over to [\w-]+`).FindString(n.Tail())
 	if code != exit.CodeDirectory || flag == "" {
 		b.T.Fatalf("the restored node ends with %d\n%s", code, n.Tail())
 	}
-	return flag
+	return strings.Replace(flag, " to ", "=", 1)
 }
 
 func (b *twoBanks) openRestored(first *testNode) *testNode {
