@@ -1,6 +1,7 @@
 package system
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -73,6 +74,10 @@ func (b *twoBanks) wantRefused(n *testNode) string {
 func (b *twoBanks) openRestored(first *testNode) *testNode {
 	b.launch(first)
 	b.awaitReady(first)
+	b.Await("its new address, which join tokens name", func() bool {
+		var status json.RawMessage
+		return b.call(first, "GET", "/api/v1/status", nil, &status) == nil && strings.Contains(string(status), first.Peer)
+	})
 	for _, name := range []string{"second", "third"} { // they begin with a snapshot of the old generation
 		n := b.invite(name, "coordinator", 1, b.T.Addrs(4), "--archive", b.archive)
 		b.launch(n)
