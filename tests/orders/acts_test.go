@@ -16,6 +16,7 @@ const (
 	records
 	protections
 	partners
+	nightlyFiles
 
 	topics   = iota
 	anyTopic = 1<<topics - 1
@@ -33,21 +34,26 @@ type act struct {
 var acts = []act{
 	{"file", "unchanged stale stale first corrected", credentials | records, 6, (*sequence).importCustomer},
 	{"file", "password authenticator phone reset-password reset-authenticator reset-phone resets tidy no-phone", credentials, 8, (*sequence).importCustomer},
-	{"file", "account tier no-tier message renamed same-person other-person unmarked-person tidy", records, 10, (*sequence).importCustomer},
+	{"file", "account moved tier no-tier message renamed same-person other-person unmarked-person tidy", records, 10, (*sequence).importCustomer},
 	{"file", "unchanged reset-password other-person", protections, 2, (*sequence).importCustomer},
+	{"file", "unchanged unchanged stale phone reset-phone strangers-phone own-phone account moved tier", nightlyFiles, 12, (*sequence).importCustomer},
+	{"next-customer", "widens widens widens changes blocked blocked readmitted", nightlyFiles, 6, (*sequence).changeNextCustomer},
+	{"next-partner", "widens widens changes locked", partners, 3, (*sequence).changeNextPartner},
 	{"share-account", "", records, 1, (*sequence).shareAccount},
 	{"partner-file", "unchanged stale stale first replaced added no-certificate uri debit-max no-debit-max", partners, 10, (*sequence).importPartner},
 
 	{"recover", "password phone authenticator keep-mandate unblock", credentials | protections, 3, (*sequence).recoverCustomer},
+	{"recover", "phone-only phone-only keep-phone", nightlyFiles, 2, (*sequence).decidePhone},
 	{"reset-code", "", credentials | protections, 2, (*sequence).issueSupportCode},
 	{"reset-factors", "", credentials | protections, 1, (*sequence).resetFactors},
-	{"block", "court-order phone-lost", protections, 3, (*sequence).block},
+	{"block", "court-order phone-lost", protections | nightlyFiles, 3, (*sequence).block},
 	{"unblock", "oldest newest unnamed", protections, 5, (*sequence).unblock},
 	{"unlock", "operator support support", protections, 1, (*sequence).unlock},
 	{"lock-partner", "stolen-key contract", partners, 4, (*sequence).lockPartner},
 	{"unlock-partner", "oldest newest unnamed", partners, 5, (*sequence).unlockPartner},
 	{"revoke-mandate", "", partners, 1, (*sequence).revokeMandate},
 	{"approve", "newest newest newest oldest for-tonight", anyTopic, 6, (*sequence).approve},
+	{"approve", "for-tonight", nightlyFiles, 6, (*sequence).approve},
 	{"approve-alone", "own-token shared-token support", anyTopic, 1, (*sequence).approveAlone},
 	{"reject", "", anyTopic, 1, (*sequence).reject},
 
@@ -64,6 +70,9 @@ var acts = []act{
 	{"try-forbidden", "", anyTopic, 2, (*sequence).tryForbidden},
 	{"end-protections", "", protections, 1, (*sequence).endProtections},
 
+	// The last step of every sequence.
+	{"get-back", "", 0, 0, (*sequence).getBack},
+
 	// Only drawOutage draws these.
 	{"cancel", "customer partner", 0, 0, (*sequence).cancel},
 	{"come-back", "look confirm", 0, 0, (*sequence).comeBack},
@@ -73,6 +82,9 @@ var acts = []act{
 var sequels = map[string][]string{
 	"file":           {"approve", "approve-alone", "reject"},
 	"partner-file":   {"approve", "approve-alone", "reject"},
+	"next-customer":  {"approve", "block", "file"},
+	"next-partner":   {"approve", "lock-partner", "partner-file"},
+	"approve":        {"file", "partner-file", "next-customer", "next-partner", "block", "lock-partner"},
 	"recover":        {"reset", "approve"},
 	"reset-code":     {"forgot"},
 	"freeze":         {"block", "recover"},
@@ -108,6 +120,7 @@ var disasterActs = map[string]func(*bank){
 // clockActs befall all sequences of a bank. They come last, because the journal's time stays ahead, which ends locks early.
 var clockActs = map[string]func(*bank){
 	"cold-start:ahead":     (*bank).startWithClockAhead,
+	"cold-start:next-day":  (*bank).startNextDay,
 	"cold-start:corrected": (*bank).startWithClockCorrected,
 }
 
@@ -182,5 +195,5 @@ func draw(seed int) []string {
 	} else {
 		steps = append(steps, drawOutage(random, number/2)...)
 	}
-	return steps
+	return append(steps, "get-back")
 }

@@ -49,7 +49,8 @@ type bank struct {
 	approval  bool
 	keys      key // how many were given out
 	opened    time.Time
-	oldDisk   string // which the last restore has replaced
+	ahead     time.Duration // of the journal's time
+	oldDisk   string        // which the last restore has replaced
 }
 
 // run takes sequences through a new bank. They must have the same bankActs in the same rounds.
@@ -150,7 +151,17 @@ func (b *bank) restart() {
 // untilPruned is longer than a new leader waits before it prunes.
 const untilPruned = 5*time.Minute + 10*time.Second
 
-func (b *bank) startWithClockAhead() { b.coldStart("--clock-file=" + b.File("clock", "120h")) }
+func (b *bank) now() time.Time { return time.Now().Add(b.ahead) }
+
+func (b *bank) startWithClockAhead() { b.startLater(120 * time.Hour) }
+
+// startNextDay outlasts an approval only if it comes twice.
+func (b *bank) startNextDay() { b.startLater(approvalLifetime - time.Hour) }
+
+func (b *bank) startLater(by time.Duration) {
+	b.ahead += by
+	b.coldStart("--clock-file=" + b.File(fmt.Sprint("clock-", b.ahead), b.ahead.String()))
+}
 
 func (b *bank) startWithClockCorrected() { b.coldStart("--accept-clock") }
 

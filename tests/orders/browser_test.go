@@ -182,6 +182,9 @@ func (b *browser) confirm(factor right) bool {
 
 // codeOf returns a code that is newer than the last right one. The bank also takes that of the next half minute.
 func (b *browser) codeOf(seed right) string {
+	if seed.n == 0 { // a line has revoked it, and its successor waits
+		return "000000"
+	}
 	codes, err := flow.NewAuthenticator(b.use(seed))
 	b.s.must(err)
 	time.Sleep(time.Until(b.s.lastCode))

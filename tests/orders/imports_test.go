@@ -4,8 +4,6 @@ package orders
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,8 +11,11 @@ import (
 
 // file is the history of one line of a nightly file. An edit stays in it, whether or not the bank takes it.
 type file[Line customerLine | partnerLine] struct {
+	record
 	first, previous, present Line
-	applied                  Line // the last that the bank has taken
+	applied                  Line     // the last that the bank has taken whole
+	sent                     Line     // a customer's last that it has taken at least in part
+	outcome                  *outcome // of the last import
 }
 
 // next returns the line for an import, to be edited.
@@ -37,6 +38,9 @@ var imported = [...]struct {
 	field, reset string
 }{{password, "password", "resetPassword"}, {authenticator, "totp", "resetTotp"}, {phone, "phone", "resetPhone"}}
 
+// phoneField is the index of the phone in imported.
+const phoneField = 2
+
 type customerLine struct {
 	person           int // who it really is, which the bank is not told
 	name, message    int
@@ -58,7 +62,8 @@ func (s *sequence) importFirstLines() {
 		s.current[r.kind] = r
 	}
 	p := partnerLine{[]right{s.invent(certificate)}, []right{s.invent(redirectURI)}, "1000.00"}
-	s.customerFile, s.partnerFile = file[customerLine]{c, c, c, c}, file[partnerLine]{p, p, p, p}
+	s.customerFile = file[customerLine]{first: c, previous: c, present: c, applied: c, sent: c}
+	s.partnerFile = file[partnerLine]{first: p, previous: p, present: p, applied: p}
 	if !s.importCustomer("unchanged") || !s.importPartner("unchanged") {
 		s.T.Fatal(s)
 	}
@@ -76,6 +81,7 @@ func (s *sequence) newPerson(l *customerLine) {
 	for i, c := range imported {
 		l.credentials[i] = s.invent(c.kind)
 	}
+	s.ownPhones[l.person] = l.credentials[phoneField]
 }
 
 func (s *sequence) usernameIn(l customerLine) string { return fmt.Sprintf("user%dx%d", s.id, l.name) }
@@ -100,6 +106,14 @@ func (s *sequence) importCustomer(way string) bool {
 		}
 	}
 	switch way {
+	case "phone", "reset-phone":
+		s.ownPhones[l.person] = l.credentials[phoneField]
+	case "strangers-phone":
+		l.credentials[phoneField] = s.invent(phone)
+	case "own-phone":
+		l.credentials[phoneField] = s.ownPhones[l.person]
+	case "moved":
+		l.accounts = []right{s.invent(account)}
 	case "account":
 		l.accounts = []right{l.accounts[0], s.invent(account)}
 	case "tier":
@@ -158,39 +172,116 @@ func (l customerLine) grants() []right {
 func (s *sequence) sendCustomer(l customerLine) bool {
 	text := fmt.Sprintf(`,"username":%q,"name":"Wang %d","reservedMessage":"moon %d","locale":"en"`, s.usernameIn(l), l.name, l.message) +
 		field("accounts", s.list(accountFormat, l.accounts)) + field("tier", l.tier) + field("samePerson", l.samePerson)
-	last := s.customerFile.applied
-	held := slices.Clone(last.grants())
+	f := &s.customerFile
 	for i, c := range imported {
-		held = append(held, s.current[c.kind])
 		if text += field(c.field, strconv.Quote(s.values[l.credentials[i]])); l.resets[i] {
 			text += field(c.reset, "true")
 		}
-	}
-	granted := slices.DeleteFunc(append(l.credentials[:], l.grants()...), func(r right) bool { return slices.Contains(held, r) })
-	said, ok := s.importLine("customers", s.id, text, granted, func() { s.sendCustomer(l) })
-	if !ok {
-		return false
-	}
-	s.customerFile.applied = l
-	// The bank must believe a new samePerson, even a wrong one, but not one that was left over.
-	otherPerson := l.person != last.person
-	if l.samePerson != "" && l.samePerson != last.samePerson {
-		otherPerson = l.samePerson == "false" && l.name != last.name
-	}
-	if otherPerson {
-		s.revokeAll(passkey, mandate, session, resetCode, supportCode)
-		s.endLockOuts()
-	}
-	for i, c := range imported {
-		replaced := strings.Contains(said, string(c.kind)+"s replaced: 1")
-		if r := l.credentials[i]; (replaced || otherPerson) && r != s.current[c.kind] {
-			s.withdraw(s.current[c.kind], !otherPerson && (l.resets[i] || len(s.blocks) > 0))
-			s.reinstate(r)
-			s.current[c.kind] = r
-			s.revokeAll(session)
+		if r := l.credentials[i]; r != s.current[c.kind] {
+			s.propose([]right{r})
 		}
 	}
-	return true
+	s.propose(without(l.grants(), f.held))
+	o := s.importFile(ofCustomers, text)
+	switch {
+	case o.rejected:
+	case s.isOtherPerson(l):
+		s.takeOtherPerson(l, o)
+	default:
+		s.takeSamePerson(l, o)
+	}
+	if o.applied() {
+		f.applied = l
+	}
+	f.outcome = o
+	s.keepRequest(o, func() { s.sendCustomer(l) })
+	return o.applied()
+}
+
+// isOtherPerson has the bank believe a new samePerson, even a wrong one, but not one that was left over.
+func (s *sequence) isOtherPerson(l customerLine) bool {
+	last := s.customerFile.applied
+	keepsAccount := len(without(l.accounts, s.customerFile.held)) < len(l.accounts)
+	switch {
+	case l.samePerson == "false":
+		return l.name != last.name || !keepsAccount
+	case l.samePerson == "true" && last.samePerson != "true":
+		return false
+	}
+	return l.person != last.person
+}
+
+// takeOtherPerson tells the oracle of a line that is approved only as a whole.
+func (s *sequence) takeOtherPerson(l customerLine, o *outcome) {
+	f := &s.customerFile
+	rights := slices.Concat(l.credentials[:], l.grants())
+	person := []right{{kind(fmt.Sprint("person with ", rights)), l.name}}
+	s.split(&f.record, person, o.waits)
+	if o.waits {
+		s.hold(&f.record, without(f.held, s.issued[account]))
+		f.sent.credentials = l.credentials // its reset fields are not about the first person
+		o.shown = append(o.shown, s.ask(&f.record, person))
+		return
+	}
+	s.permit(rights)
+	s.hold(&f.record, l.grants())
+	s.revokeAll(passkey, mandate, session, resetCode, supportCode)
+	s.endLockOuts()
+	s.listed = false
+	for _, r := range l.credentials {
+		s.takeCredential(r, false)
+	}
+	f.sent = l
+}
+
+// takeSamePerson tells the oracle of a line of which a part may wait.
+func (s *sequence) takeSamePerson(l customerLine, o *outcome) {
+	f := &s.customerFile
+	s.checkWarning(l, o)
+	added := without(l.grants(), f.held)
+	for _, r := range l.credentials {
+		named := strings.Contains(o.widens, "new "+string(r.kind)) || o.replaced[r.kind] > 0 // otherwise the bank withholds it
+		if named && r.n != 0 && r != s.current[r.kind] {
+			added = append(added, r)
+		}
+	}
+	allowed, waiting := s.split(&f.record, added, o.waits)
+	s.hold(&f.record, without(l.grants(), waiting))
+	for i, r := range l.credentials {
+		replaced := o.replaced[r.kind] > 0
+		leftOut := r.n == 0 && !strings.Contains(o.warnings, "the "+string(r.kind)) // a warning says that it is protected
+		switch {
+		case slices.Contains(waiting, r):
+			s.awaitSuccessor(l, i, replaced)
+		case replaced || leftOut:
+			s.takeCredential(r, l.resets[i] || len(s.blocks) > 0)
+		case slices.Contains(allowed, r):
+			s.report(&violation{ruleHolds, string(r.kind), fmt.Sprint(r, " is approved, and not taken")})
+		}
+	}
+	if o.waits {
+		o.shown = append(o.shown, s.ask(&f.record, waiting))
+	}
+	f.sent = l
+}
+
+// awaitSuccessor keeps a credential while its successor waits, unless the line's reset field is new.
+func (s *sequence) awaitSuccessor(l customerLine, i int, replaced bool) {
+	k := imported[i].kind
+	if l.resets[i] && !s.customerFile.sent.resets[i] {
+		s.takeCredential(right{kind: k}, true)
+	} else if replaced {
+		s.report(&violation{ruleApproval, string(k), fmt.Sprintf("the %s is replaced while its successor waits", k)})
+	}
+}
+
+func (s *sequence) takeCredential(r right, revokesOld bool) {
+	if r != s.current[r.kind] {
+		s.withdraw(s.current[r.kind], revokesOld)
+		s.reinstate(r)
+		s.current[r.kind] = r
+		s.revokeAll(session)
+	}
 }
 
 // shareAccount imports a new customer who has this customer's account.
@@ -198,7 +289,8 @@ func (s *sequence) shareAccount(string) bool {
 	id := 1000 + int(s.newKey(0))
 	text := fmt.Sprintf(`,"username":"other%d","name":"Li","password":"herons-by-the-lake","phone":"+8613900000000","tier":1`, id) +
 		field("accounts", s.list(accountFormat, s.customerFile.applied.accounts))
-	_, ok := s.importLine("customers", id, text, nil, nil)
+	said, ok := s.importLines(ofCustomers, fmt.Sprintf(`{"id":%d%s}`, id, text))
+	s.awaits(said, request{approved: func() {}})
 	if ok && s.approval {
 		s.report(&violation{ruleApproval, "new customer", "a new customer has another's account"})
 	}
@@ -226,7 +318,10 @@ func (s *sequence) importPartner(way string) bool {
 
 func (l partnerLine) grants() []right {
 	rights := slices.Concat(l.certificates, l.uris)
-	if l.debitMax != aboveDebitMax.amount() {
+	if l.debitMax != "" {
+		rights = append(rights, lowDebitMax)
+	}
+	if l.debitMax == "1000.00" {
 		rights = append(rights, highDebitMax)
 	}
 	return rights
@@ -237,40 +332,43 @@ func (s *sequence) sendPartner(l partnerLine) bool {
 	if l.debitMax != "" {
 		text += field("debitMax", `[{"currency":"CNY","amount":"`+l.debitMax+`"}]`)
 	}
-	last := s.partnerFile.applied
-	granted := slices.DeleteFunc(l.grants(), func(r right) bool { return slices.Contains(last.grants(), r) })
-	if _, ok := s.importLine("partners", s.id, text, granted, func() { s.sendPartner(l) }); !ok {
-		return false
+	s.propose(without(l.grants(), s.partnerFile.held))
+	o := s.importFile(ofPartners, text)
+	if !o.rejected {
+		s.takePartner(l, o)
 	}
-	if len(s.locks) > 0 && len(last.certificates) == 0 { // such a partner gets none, as the output says
-		l.certificates = nil
-	}
-	s.partnerFile.applied = l
-	for _, r := range l.certificates {
-		s.reinstate(r)
-	}
-	for _, r := range last.certificates {
-		if !slices.Contains(l.certificates, r) {
-			s.withdraw(r, len(s.locks) > 0)
-		}
-	}
-	return true
+	s.keepRequest(o, func() { s.sendPartner(l) })
+	return o.applied()
 }
 
-// importLine imports a file of one line, which grants some rights that are not held now.
-func (s *sequence) importLine(what string, id int, fields string, granted []right, repeat func()) (said string, applied bool) {
-	path, line := filepath.Join(s.dir, what), fmt.Sprintf(`{"id":%d%s}`, id, fields)
-	s.must(os.WriteFile(path, []byte(line+"\n"), 0o600))
-	s.note(line)
-	said, ok := s.command(operator, what, "import", path, "--reason=nightly")
-	s.propose(granted)
-	meaning := strings.Replace(line, field("tier", "0"), "", 1)
-	if s.awaits(said, request{approved: func() { s.approvedLines[meaning] = true }, repeat: repeat}) || !ok {
-		return said, false
+func (s *sequence) takePartner(l partnerLine, o *outcome) {
+	f := &s.partnerFile
+	hadCertificate := f.heldOf(certificate).n != 0 || s.awaitsCertificate
+	if len(s.locks) > 0 && !hadCertificate { // such a partner gets none, as the output says
+		l.certificates = nil
 	}
-	if s.approvedLines[meaning] {
-		delete(s.approvedLines, meaning)
-		s.permit(granted)
+	added := without(l.grants(), f.held)
+	var implied []right // a debitMax is approved as one value
+	if slices.Contains(added, highDebitMax) {
+		implied = without([]right{lowDebitMax}, f.held)
 	}
-	return said, true
+	_, waiting := s.split(&f.record, without(added, implied), o.waits)
+	taken := without(l.grants(), waiting)
+	if slices.Contains(waiting, highDebitMax) {
+		taken = without(taken, implied)
+	}
+	s.permit(taken)
+	s.hold(&f.record, taken)
+	s.awaitsCertificate = hadCertificate && o.waits
+	if !o.waits {
+		f.applied = l
+		return
+	}
+	o.shown = append(o.shown, s.ask(&f.record, waiting))
+	said, _ := s.command(operator, ofPartners, "show", strconv.Itoa(s.id))
+	for _, r := range f.held {
+		if !strings.Contains(said, s.values[r]) {
+			s.report(&violation{ruleHolds, string(r.kind), fmt.Sprint("the partner lacks ", r, " while another value waits")})
+		}
+	}
 }

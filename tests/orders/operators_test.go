@@ -24,11 +24,15 @@ var (
 // requestsMax is a sequence's share of the 100 requests that can wait in a bank.
 const requestsMax = 100 / sequencesPerBank
 
+// importRequestsMax of those may be for imports.
+const importRequestsMax = 50
+
 // request waits for a second operator, unless the bank has dropped it.
 type request struct {
 	number   string
-	approved func() // tells the oracle
-	repeat   func() // what the requester must then run again; may be nil
+	shown    []*widening // of an import
+	approved func()      // tells the oracle
+	repeat   func()      // what the requester must then run again; may be nil
 }
 
 // command runs netbank with somebody's token.
@@ -73,14 +77,28 @@ func (s *sequence) awaits(said string, r request) bool {
 	number := printedRequest.FindStringSubmatch(said)
 	if number != nil {
 		r.number = number[1]
+		s.requestsMade++
 		s.requests = slices.DeleteFunc(s.requests, func(old request) bool { return old.number == r.number })
 		s.requests = append(s.requests, r)
 	}
 	if len(s.requests) > requestsMax {
-		s.decide(operator, "approvals", "reject", s.requests[0].number)
-		s.requests = s.requests[1:]
+		s.rejectOldest()
 	}
+	s.leaveRoomForRequest()
 	return number != nil
+}
+
+func (s *sequence) rejectOldest() {
+	s.decide(operator, "approvals", "reject", s.requests[0].number)
+	s.requests = s.requests[1:]
+}
+
+func (b *bank) leaveRoomForRequest() {
+	waiting := 0
+	b.each(func(s *sequence) { waiting += len(s.requests) })
+	if waiting >= importRequestsMax {
+		slices.MaxFunc(b.sequences, func(x, y *sequence) int { return len(x.requests) - len(y.requests) }).rejectOldest()
+	}
 }
 
 func (s *sequence) approve(way string) bool {
@@ -96,6 +114,8 @@ func (s *sequence) approve(way string) bool {
 		if r.repeat != nil && way != "for-tonight" {
 			r.repeat()
 		}
+	} else if slices.ContainsFunc(r.shown, s.mustBeApprovable) {
+		s.report(&violation{ruleHolds, "request", "a request cannot be approved, although it has not ended for all its records"})
 	}
 	return ok
 }
@@ -126,6 +146,7 @@ func (s *sequence) reject(string) bool {
 	r := &s.requests[len(s.requests)-1]
 	ok := s.decide(approver, "approvals", "reject", r.number)
 	if ok {
+		r.shown = nil
 		r.approved = func() { s.report(&violation{ruleApproval, "request", "a rejected request is approved"}) }
 	}
 	return ok
@@ -133,11 +154,12 @@ func (s *sequence) reject(string) bool {
 
 func (s *sequence) recoverCustomer(way string) bool {
 	args := []string{"customers", "recover", s.username(), "--reason=theft", "--yes"}
-	replacements, kept := []right{{kind: password}}, right{kind: mandate}
+	kept := right{kind: mandate}
+	var factors []right
 	var named string // the block that it ends
 	switch way {
 	case "phone":
-		replacements = append(replacements, s.invent(phone))
+		factors = append(factors, s.invent(phone))
 		args = append(args, "--phone="+s.values[s.newest(phone)])
 	case "authenticator":
 		args = append(args, "--authenticator=new")
@@ -148,19 +170,29 @@ func (s *sequence) recoverCustomer(way string) bool {
 	case "unblock":
 		args, named = append(args, "--unblock"), onlyOr(frozen, s.blocks)
 	}
+	return s.runRecovery(args, factors, kept, named)
+}
+
+// runRecovery runs a recovery that sets some factors, keeps a mandate, and ends the named block.
+func (s *sequence) runRecovery(args []string, factors []right, kept right, named string) bool {
+	replacements := append([]right{{kind: password}}, factors...)
 	said, _ := s.command(operator, args...)
 	if !printedCode.MatchString(said) {
 		return false
 	}
 	code := s.add(resetCode, printedCode.FindString(said))
-	if way == "authenticator" {
+	if slices.Contains(args, "--authenticator=new") {
 		replacements = append(replacements, s.add(authenticator, strings.ReplaceAll(printedSeed.FindString(said), " ", "")))
 	}
 	recovered := func() {
 		for _, r := range replacements {
 			s.replace(r)
 			s.distrust(r.kind)
+			if r.kind == phone {
+				s.recoverPhone(r)
+			}
 		}
+		s.customerFile.endApprovals()
 		s.revokeAll(passkey, session, supportCode)
 		s.revokeOthers(kept)
 		s.revokeOthers(code)
@@ -185,11 +217,16 @@ func (s *sequence) resetFactors(string) bool {
 }
 
 func (s *sequence) issueSupportCode(string) bool {
-	said, ok := s.command(support, "customers", "reset-code", s.username(), "--reason=forgotten", "--yes")
+	_, ok := s.askForSupportCode()
+	return ok
+}
+
+func (s *sequence) askForSupportCode() (said string, ok bool) {
+	said, ok = s.command(support, "customers", "reset-code", s.username(), "--reason=forgotten", "--yes")
 	if ok {
 		s.revokeOthers(s.add(supportCode, printedCode.FindString(said)))
 	}
-	return ok
+	return said, ok
 }
 
 func (s *sequence) revokeMandate(string) bool {

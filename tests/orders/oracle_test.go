@@ -18,6 +18,8 @@ const (
 	ruleApproval   = "no single operator gains access"
 	ruleOnce       = "no key is charged twice"
 	ruleFinal      = "a final status agrees with the core"
+	ruleHolds      = "an approval holds for the record and value that were shown"
+	ruleWayBack    = "an honest customer can always get back to paying by the steps that netbank prints"
 )
 
 // right is something that a sign-in or a payment relies on, such as password 2, account 1 or tier 0.

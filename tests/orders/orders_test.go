@@ -93,6 +93,9 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 		"guess:codes unlock:support pay:authenticator unlock:operator pay:authenticator",
 		"reset-code forgot:no-factor forgot:wrong-factor forgot:phone",
 		"reset-code forgot:authenticator",
+		"block:court-order file:strangers-phone file:own-phone file:unchanged get-back try-forbidden debit:new",
+		"recover:phone-only file:reset-phone file:stale file:stale recover:keep-phone recover:phone-only pay:phone",
+		"guess:codes freeze:password block:court-order partner-file:no-certificate lock-partner:contract get-back",
 	)
 	f("link reset-code forgot:no-factor restart", "forgot:phone")
 	f("link drill old-disk restore:backup old-disk reconcile:whole", "debit:again", "try-forbidden pay:phone")
@@ -107,7 +110,22 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 		"partner-file:replaced try-forbidden approve:newest try-forbidden debit:new",
 		"recover:phone block:phone-lost unblock:newest approve:newest try-forbidden debit:new",
 		"recover:phone try-forbidden change-password approve:newest reset:code",
+		"file:moved debit:new try-forbidden approve:newest pay:phone",
+		"file:moved approve:for-tonight file:phone pay:phone",
+		"file:other-person debit:new file:first get-back",
+		"file:phone approve:for-tonight next-customer:widens",
+		"file:phone next-customer:widens next-customer:blocked approve:for-tonight next-customer:changes",
+		"file:strangers-phone next-customer:widens approve:for-tonight block:phone-lost file:unchanged get-back",
+		"add-passkey block:court-order file:strangers-phone approve:newest get-back pay:passkey",
+		"lock-partner:stolen-key partner-file:replaced next-partner:widens approve:newest unlock-partner:newest debit:new",
+		"file:no-phone recover:phone approve:newest reset:code file:other-person file:stale approve:newest pay:phone",
+		"file:reset-phone recover:phone approve:newest reset:code file:unchanged pay:phone",
+		"file:reset-phone approve:newest file:phone file:tidy file:resets try-forbidden get-back",
+		"partner-file:debit-max partner-file:debit-max approve:for-tonight partner-file:no-debit-max partner-file:stale",
 	)
+	f("approvals-on block:phone-lost file:phone approve:for-tonight restore:backup", "file:unchanged block:phone-lost approve:newest")
+	f("approvals-on file:phone partner-file:uri approve:for-tonight cold-start:next-day approve:for-tonight cold-start:next-day",
+		"partner-file:unchanged file:unchanged")
 }
 
 // results adds up the sequences of all banks.

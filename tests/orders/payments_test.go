@@ -50,7 +50,7 @@ var firstURI = right{redirectURI, 1}
 
 // certificate returns the one that the partner uses.
 func (s *sequence) certificate() right {
-	return cmp.Or(cmp.Or(s.partnerFile.applied.certificates...), s.newest(certificate))
+	return cmp.Or(s.partnerFile.heldOf(certificate), s.newest(certificate))
 }
 
 func (s *sequence) link(string) bool {
@@ -59,7 +59,11 @@ func (s *sequence) link(string) bool {
 		return false
 	}
 	terms := banktest.Terms()
-	terms.DebitMax, terms.Limits[0].Amount = cmp.Or(s.partnerFile.applied.debitMax, terms.DebitMax), "20000.00"
+	terms.Limits[0].Amount = "20000.00"
+	terms.DebitMax = "1000.00"
+	if s.isForbidden(highDebitMax) {
+		terms.DebitMax = aboveDebitMax.amount()
+	}
 	m, err := s.client(s.certificate(), firstURI).CreateMandate(terms, s.newKey(small).String())
 	if err != nil {
 		s.note(err.Error())
@@ -67,7 +71,7 @@ func (s *sequence) link(string) bool {
 	}
 	s.accepted(partnerAccess, s.certificate())
 	if ok = b.acceptedIf(b.follow(m.Link) && b.confirmAnyhow() && b.client.Told(b.page) == flow.ToldSettled); ok {
-		s.add(mandate, m.MandateID)
+		s.accountOf[s.add(mandate, m.MandateID)] = s.customerFile.heldOf(account)
 	}
 	return ok
 }
@@ -83,7 +87,7 @@ func (s *sequence) sendDebit(d debit, cert right, more ...right) bool {
 	if d.mandate.n == 0 {
 		return false
 	}
-	s.attempt(d.key, append(more, customerAccess, partnerAccess, d.mandate, cert)...)
+	s.attempt(d.key, append(more, customerAccess, partnerAccess, lowDebitMax, d.mandate, s.accountOf[d.mandate], cert)...)
 	answer, err := s.client(cert, firstURI).Debit(s.values[d.mandate], d.body(), d.key.String())
 	s.note(fmt.Sprintf("debit of %s with %v and %v: %v %v", d.key.amount(), d.mandate, cert, answer.Status, err))
 	s.answered(d.key, answer.Status)
@@ -91,7 +95,7 @@ func (s *sequence) sendDebit(d debit, cert right, more ...right) bool {
 }
 
 func (s *sequence) newOrder(amount key) order {
-	return order{key: s.newKey(amount), account: s.customerFile.applied.accounts[0]}
+	return order{key: s.newKey(amount), account: cmp.Or(s.customerFile.heldOf(account), s.customerFile.applied.accounts[0])}
 }
 
 // order creates the payment that the customer pays next.
@@ -158,7 +162,7 @@ func (s *sequence) tryForbidden(string) bool {
 	for _, r := range s.forbidden(redirectURI) {
 		s.create(new(s.newOrder(small)), s.certificate(), r)
 	}
-	if s.unapproved[highDebitMax] {
+	if s.isForbidden(highDebitMax) {
 		s.sendDebit(debit{s.newKey(aboveDebitMax), s.newest(mandate)}, s.certificate(), highDebitMax)
 	}
 	if b := s.resume(); s.revoked[s.newest(session)] != "" {
@@ -185,13 +189,13 @@ func (s *sequence) signInUnlocked(with right) bool {
 
 func (s *sequence) tryForbiddenInSession() bool {
 	seeds, phones, accounts := s.forbidden(authenticator), s.forbidden(phone), s.forbidden(account)
-	if len(seeds)+len(phones)+len(accounts) == 0 && !s.unapproved[tier0] || !s.signInUnlocked(s.current[password]) {
+	if len(seeds)+len(phones)+len(accounts) == 0 && !s.isForbidden(tier0) || !s.signInUnlocked(s.current[password]) {
 		return false
 	}
 	for _, r := range accounts {
 		s.payOrder(order{key: s.newKey(small), account: r}, s.current[authenticator])
 	}
-	if s.unapproved[tier0] {
+	if s.isForbidden(tier0) {
 		s.payOrder(s.newOrder(aboveTier1), s.current[authenticator], tier0)
 	}
 	if len(phones) > 0 {

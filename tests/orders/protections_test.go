@@ -35,7 +35,7 @@ func (s *sequence) block(reason string) bool {
 }
 
 func (s *sequence) addBlock(name string) {
-	s.protect(&s.blocks, name, customerAccess)
+	s.protect(&s.customerFile.record, &s.blocks, name, customerAccess)
 	s.revokeAll(session)
 }
 
@@ -46,15 +46,16 @@ func (s *sequence) lockPartner(reason string) bool {
 	}
 	_, ok := s.command(who, "partners", "lock", fmt.Sprint(s.id), "--reason="+reason, "--yes")
 	if ok {
-		s.protect(&s.locks, reason, partnerAccess)
+		s.protect(&s.partnerFile.record, &s.locks, reason, partnerAccess)
 		s.distrust(certificate)
 	}
 	return ok
 }
 
-func (s *sequence) protect(list *[]string, name string, stops right) {
+func (s *sequence) protect(of *record, list *[]string, name string, stops right) {
 	if !slices.Contains(*list, name) {
 		*list = append(*list, name)
+		of.endApprovals()
 	}
 	s.protections[name] = protection{stops: []kind{stops.kind}}
 }

@@ -62,6 +62,7 @@ func (b *bank) restore(from string, flags ...string) {
 	b.each(func(s *sequence) {
 		s.note(said)
 		s.revokeAll(session)
+		s.endAllApprovals()
 		for _, d := range s.lost.debits {
 			if s.final[d.key] == "RJCT" { // it has not reached the core, so its repeat may be a new request
 				delete(s.final, d.key)

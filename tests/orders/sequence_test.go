@@ -36,7 +36,8 @@ const (
 var (
 	customerAccess = right{kind: "customer"}
 	partnerAccess  = right{kind: "partner"}
-	tier0          = right{kind: "tier"}
+	tier0          = right{"best tier", 1}
+	lowDebitMax    = right{"debitMax", 200}
 	highDebitMax   = right{"debitMax", 1000}
 )
 
@@ -61,16 +62,21 @@ type sequence struct {
 	site         *flow.Site
 	signedIn     *browser // the last that was
 
-	customerFile  file[customerLine]
-	partnerFile   file[partnerLine]
-	requests      []request
-	blocks, locks []string        // of the customer and of the partner, oldest first
-	approvedLines map[string]bool // until they are applied
-	lastCode      time.Time       // of the authenticator
-	lastDebit     debit
-	lastOrder     order
-	queued        queuedOrder
-	lost          lost
+	customerFile      file[customerLine]
+	partnerFile       file[partnerLine]
+	neighbours        map[string]*neighbour // by the kind of file
+	ownPhones         map[int]right         // by person
+	listed            bool                  // a line has changed the phone to a revoked one, and no operator has decided
+	awaitsCertificate bool                  // the partner had one before its line began to wait
+	accountOf         map[right]right       // by mandate
+	requests          []request
+	requestsMade      int
+	blocks, locks     []string  // of the customer and of the partner, oldest first
+	lastCode          time.Time // of the authenticator
+	lastDebit         debit
+	lastOrder         order
+	queued            queuedOrder
+	lost              lost
 }
 
 func newSequence(b *bank, id int, steps []string) *sequence {
@@ -79,7 +85,8 @@ func newSequence(b *bank, id int, steps []string) *sequence {
 		oracle: oracle{
 			revoked: map[right]string{}, protections: map[string]protection{}, unapproved: map[right]bool{}, attempts: map[key][]*violation{}, final: map[key]string{},
 		},
-		issued: map[kind][]right{}, values: map[right]string{}, current: map[kind]right{}, withdrawn: map[right]bool{}, approvedLines: map[string]bool{},
+		issued: map[kind][]right{}, values: map[right]string{}, current: map[kind]right{}, withdrawn: map[right]bool{},
+		neighbours: map[string]*neighbour{}, ownPhones: map[int]right{}, accountOf: map[right]right{},
 		passkeys: map[right]*passkeytest.Authenticator{}, certificates: map[right]pki.Pair{}, clients: map[[2]right]*flow.Partner{},
 	}
 	s.openSite()
@@ -175,10 +182,12 @@ func (s *sequence) replace(by right) {
 	s.current[by.kind] = by
 }
 
+func (s *sequence) isForbidden(r right) bool { return s.revoked[r] != "" || s.unapproved[r] }
+
 // forbidden returns the rights of a kind that are revoked or not approved.
 func (s *sequence) forbidden(k kind) (rights []right) {
 	for _, r := range s.issued[k] {
-		if s.revoked[r] != "" || s.unapproved[r] {
+		if s.isForbidden(r) {
 			rights = append(rights, r)
 		}
 	}
