@@ -147,6 +147,7 @@ func (m *Machine) ApprovalScope(partner bool, id uint64) uint64 {
 		lastBlock = m.blockList(blocksKey(CustomerID(id)), m.Block(CustomerID(id))).LastNumber
 		person = uint64(m.access.cells.at(slot).epoch / epochsPerPerson)
 	}
+	lastBlock = max(lastBlock, m.lastRestore().floor) // to which even a repeated block raises it
 	revision := m.importHistory(historyKey(partner, id)).Revision
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %d %d", revision, lastBlock, person, m.Generation()))
 	return binary.BigEndian.Uint64(sum[:])

@@ -26,17 +26,18 @@ type ImportPlan struct {
 	record      Customer
 	history     importHistory
 	endsSession bool
+	partial     bool // stored credentials stand in for those that wait, so it says nothing of whether the file has them
 }
 
 // PlanCustomer compares a customer's line with the base.
 func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
 	old := &b.Customer
 	before := importHistory{b.History}
-	p := &ImportPlan{Verdict: Done, record: customerOf(put, VersionDecisions), history: before.clone()}
+	p := &ImportPlan{Verdict: Done, record: customerOf(put, VersionDecisions), history: before.clone(), partial: b.isPartial(put.Line)}
 	p.record.OldHash = put.OldHash
 	p.record.Resets = resetsOf(put)
 	switch {
-	case b.isPartial(put.Line): // samePerson waits with the rest
+	case p.partial: // samePerson waits with the rest
 	case put.Person == command.Person_PERSON_UNSTATED:
 		p.history.Person = command.Person_PERSON_UNSPECIFIED
 	default:
@@ -184,15 +185,23 @@ func (p *ImportPlan) mergeCredential(c credential, stored []byte) {
 		*c.sealed = stored
 	}
 	assumed := func(f *command.FormerCredential) bool { return f.Assumed && f.Secret == c.secret }
-	if fileCorrected := !p.Withheld.has(c.kind) && slices.ContainsFunc(p.history.Former, assumed); fileCorrected {
+	if fileCorrected := p.agreesWithFile(c.kind) && slices.ContainsFunc(p.history.Former, assumed); fileCorrected {
 		p.history.Incomplete &^= uint32(c.kind)
 	}
+}
+
+// agreesWithFile reports whether the record's credential is known to be the file's after this line.
+func (p *ImportPlan) agreesWithFile(kind Credentials) bool {
+	if p.partial {
+		return p.Replaced.has(kind)
+	}
+	return !p.Withheld.has(kind)
 }
 
 // markCredential sets a credential's Protection. A factor follows the file again once a line agrees with it.
 func (p *ImportPlan) markCredential(old *Customer, kind Credentials, reset bool) {
 	marksNeeded := p.record.Resets.has(kind) || Credentials(p.history.Incomplete).has(kind)
-	followsFile := kind != CredentialPassword && !p.Withheld.has(kind) && !marksNeeded
+	followsFile := kind != CredentialPassword && p.agreesWithFile(kind) && !marksNeeded
 	staysProtected := old.Protected.has(kind) && !followsFile
 	p.record.Protected.add(kind, reset || staysProtected)
 	p.record.Stale.add(kind, old.Stale.has(kind) && marksNeeded)

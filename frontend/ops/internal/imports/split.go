@@ -115,7 +115,7 @@ func (s *splitLine) takeAccountsAndTier(part *command.PutCustomer) {
 			part.Accounts = append(part.Accounts, a)
 		}
 	}
-	if !s.whole.widens("tier") || !s.waits("tier", fmt.Sprint(part.Tier, put.Tier)) {
+	if !s.whole.widens("tier") || !s.waits("tier", fmt.Sprint(put.Tier)) {
 		part.Tier = put.Tier
 	}
 }
@@ -129,11 +129,10 @@ func (s *splitLine) takeCredentials(part *command.PutCustomer) {
 		switch {
 		case revoked:
 			*partSealed = nil
-			*partResets = true
 		case !waits:
 			*partSealed = sealed
-			*partResets = resets
 		}
+		*partResets = resets
 		return revoked
 	}
 	put := s.whole.command.GetPutCustomer()
@@ -185,13 +184,13 @@ func (s *splitLine) splitPartner() {
 
 func (s *splitLine) takeBackLimits(part *command.PutPartner, old *journal.Partner) {
 	for _, most := range part.DebitMax {
-		if held := old.DebitMaxIn(most.Currency); most.Minor > held && s.waits("debitMax", most.Currency, fmt.Sprint(held, most.Minor)) {
+		if held := old.DebitMaxIn(most.Currency); most.Minor > held && s.waits("debitMax", most.Currency, fmt.Sprint(most.Minor)) {
 			most.Minor = held
 		}
 	}
 	part.DebitMax = slices.DeleteFunc(part.DebitMax, func(most *command.Money) bool { return most.Minor == 0 })
 	quota := func(field string, held uint32, next *uint32) {
-		if s.whole.widens(field) && s.waits(field, fmt.Sprint(held, *next)) {
+		if s.whole.widens(field) && s.waits(field, fmt.Sprint(*next)) {
 			*next = held
 		}
 	}
