@@ -186,8 +186,11 @@ func (m *Machine) closeManyContradictions(c *command.CloseManyContradictions, ou
 		return
 	}
 	act := Act{Verb: VerbClose, Reason: strings.Clone(c.Reason), Operator: strings.Clone(c.Operator)}
-	// An unmatched booking can be repeated only after the hold, and nothing but its entry would show that.
-	keepsUnmatched := m.version >= VersionSafeguards && m.reconciliation.unidentified
+	keepsUnmatched := m.version >= VersionSafeguards && m.KeepsUnmatched() &&
+		slices.ContainsFunc(m.contradictions, func(d Contradiction) bool { return d.Closed == 0 && d.Unmatched() && d.Among(c) })
+	if keepsUnmatched {
+		m.reconciliation.unidentified = true // an earlier restore may have lost it
+	}
 	closed := m.closeWhere(func(d *Contradiction) bool {
 		kept := keepsUnmatched && d.Unmatched()
 		return d.Among(c) && !d.LostRefund() && !kept
@@ -217,6 +220,14 @@ func (c *Contradiction) Among(many *command.CloseManyContradictions) bool {
 
 func closeManyNeeds(*command.CloseManyContradictions) versions {
 	return effectiveFrom(VersionSafeguards)
+}
+
+// KeepsUnmatched reports whether a hold leaves unmatched bookings open, because this restore or a recent one may have lost them.
+// They can be repeated only after the hold, and nothing but their entries would show that.
+func (m *Machine) KeepsUnmatched() bool {
+	r := &m.reconciliation
+	heldAgain := r.restored != 0 && r.ended != 0
+	return r.unidentified || heldAgain
 }
 
 // Unmatched reports whether the entry is about a line of the core's file that names no payment.

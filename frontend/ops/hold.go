@@ -198,7 +198,8 @@ func (p *port) previewCloseMany(many *command.CloseManyContradictions) (effect s
 		return nil, err
 	}
 	all, _, err := p.Bank.Contradictions()
-	hold, _, _ := p.restoreState()
+	keepsUnmatched := false
+	_ = p.view(func(m *journal.Machine) { keepsUnmatched = m.KeepsUnmatched() }) // a worker has no hold
 	var closing, refunds, unmatched int
 	known := false
 	for i := range all {
@@ -206,7 +207,7 @@ func (p *port) previewCloseMany(many *command.CloseManyContradictions) (effect s
 		case c.Closed != 0 || !c.Among(many):
 		case c.LostRefund():
 			refunds++
-		case hold.Unidentified && c.Unmatched():
+		case keepsUnmatched && c.Unmatched():
 			unmatched++
 		default:
 			closing, known = closing+1, known || c.State != journal.StateNone

@@ -87,6 +87,7 @@ func TestAtMostOneDebit_ABookingWithoutAnIDIsListedWithItsRepeat(t *testing.T) {
 		}
 		isListed()
 		r.Restore(r.Backup())
+		r.prints("disagreements close --lost --reason=checked --yes", "without a payment ID stay open: 1")
 		isListed()
 		r.prints("disagreements close --reason=returned --dry-run "+reference, "no longer listed")
 
