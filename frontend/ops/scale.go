@@ -17,6 +17,7 @@ import (
 	"netbank/cluster/scaling/expansion"
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops/internal/api"
+	"netbank/internal/health"
 )
 
 func (p *port) scaleRoutes() []route {
@@ -369,7 +370,7 @@ func (p *port) previewTarget(r *http.Request, m *Members, lever journal.Lever, i
 		return nil, api.Refuse("problem.last-workers")
 	}
 	if lever == journal.LeverWorkers && in.Value > now.Value {
-		effect = append(effect, balancerWarnings(&s)...)
+		effect = slices.Concat(effect, balancerWarnings(&s), p.standbyWarnings())
 	}
 	effect = append(elsewhere(m), effect...)
 	if w := now.Pending; w != nil {
@@ -392,6 +393,16 @@ func (p *port) previewTarget(r *http.Request, m *Members, lever journal.Lever, i
 		effect = append(effect, p.planProposal(caller(r))...)
 	}
 	return effect, nil
+}
+
+// standbyWarnings says which standby workers are passed over. A request that waits for approval shows no progress that would.
+func (p *port) standbyWarnings() (all sentences) {
+	for _, advice := range adviceFrom(p.LeaderAdvicePhrases, nil) {
+		if health.Of(advice).Code == health.StandbyPassedOver {
+			all = append(all, phrase.Warning(advice))
+		}
+	}
+	return all
 }
 
 // balancerWarnings says why new workers may get no customers.

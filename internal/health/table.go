@@ -10,11 +10,12 @@ type Row struct {
 
 // The codes that other packages ask for.
 const (
-	CheckFailed     Code = "check-failed"
-	ClassClosed     Code = "class-closed"
-	KeyRotationDone Code = "key-rotation-done"
-	Other           Code = "other"
-	SettingsDiffer  Code = "settings-differ"
+	CheckFailed       Code = "check-failed"
+	ClassClosed       Code = "class-closed"
+	KeyRotationDone   Code = "key-rotation-done"
+	Other             Code = "other"
+	SettingsDiffer    Code = "settings-differ"
+	StandbyPassedOver Code = "standby-passed-over"
 )
 
 // Table returns all rows, which must not be changed.
@@ -67,7 +68,7 @@ var table = []Row{
 	row("coordinator-without-vote", Note, Cluster, "advice.no-vote"),
 	row("coordinators-even", Note, Cluster, "advice.even"),
 	row("standby-down", Warning, Cluster, "advice.standby-down"),
-	row("standby-passed-over", Note, Cluster, "scaling.standby.unusable"),
+	row(StandbyPassedOver, Note, Cluster, "scaling.standby.unusable"),
 	row("worker-down", Note, Cluster, "advice.worker-down"),
 	row("worker-too-old", Warning, Cluster, "advice.worker-old", "advice.upgrade-workers"),
 	row("node-drained", Note, Cluster, "advice.node-drained"),

@@ -141,6 +141,7 @@ func TestStandby_WithOtherRulesIsPassedOver(t *testing.T) {
 		b.five = b.addStandby("five", engine, "--bank-hotline=95500")
 		const why = "node 4 (this standby worker stays idle, because it has another --risk-url than the leader"
 		b.says(0, "status", why)
+		b.says(0, "scale out 1 --reason sale --dry-run", why)
 		time.AfterFunc(2*time.Second, func() { b.Answers("http://" + b.five.Customer + "/") })
 		b.change("scale out 1", why, "done: 1 worker")
 		b.says(75, "scale out 1 --reason sale --yes", why)
@@ -152,6 +153,9 @@ func TestStandby_WithOtherRulesIsPassedOver(t *testing.T) {
 			b.ready(50*time.Millisecond, b.five)
 		}
 		b.addStandby("six", engine, "--risk-silent-max=CNY=9999.00")
-		b.says(75, "scale status", why, "another --risk-silent-max")
+		b.Await("the leader to hear of its settings", func() bool { // it may try the dead coordinator first
+			return strings.Contains(b.Operate(75, []string{"scale", "status"}), "another --risk-silent-max")
+		})
+		b.says(75, "scale status", why)
 	})
 }
