@@ -151,7 +151,7 @@ func (r *restore) Run(t *terminal) error {
 		t.say("  2. repeat the blocks, locks and revocations made since %s, such as `netbank mandates revoke ID --reason restored`",
 			clock(since))
 		t.say("  3. run `netbank hold show`: it says which of the core's files to reconcile, and what else keeps the hold")
-		t.say("if the old bank writes to its archive from now on, this node refuses to start; for a test, restore with --drill instead")
+		t.say("this node stops the old bank for good, unless it sees in the archive that the bank has run since now; for a test, restore with --drill instead")
 	})
 }
 
