@@ -33,7 +33,7 @@ type ImportPlan struct {
 func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
 	old := &b.Customer
 	before := importHistory{b.History}
-	p := &ImportPlan{Verdict: Done, record: customerOf(put, VersionDecisions), history: before.clone(), partial: b.isPartial(put.Line)}
+	p := &ImportPlan{Verdict: Done, record: customerOf(put, VersionDecisions), history: before.clone(), partial: put.Line.GetPartial()}
 	p.record.OldHash = put.OldHash
 	p.record.Resets = resetsOf(put)
 	switch {
@@ -57,7 +57,7 @@ func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
 		p.mergeCredentials(old, b.blocked)
 	}
 	if !b.beforeSafeguards {
-		p.followPhone(old, put.PhoneSealed)
+		p.followPhone(old, put)
 	}
 	p.SameRecord = p.record.sameAs(old)
 	p.Unchanged = p.SameRecord && p.record.Protection == old.Protection && bytes.Equal(before.bytes(), p.history.bytes())
@@ -65,10 +65,6 @@ func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
 		p.Widens = p.customerWidenings(old, put.Line, b.limits)
 	}
 	return p
-}
-
-func (b *ImportBase) isPartial(line *command.ImportLine) bool {
-	return line.GetPartial() && !b.beforeSafeguards
 }
 
 // sameAs compares two stored records, apart from their Protection.
@@ -237,7 +233,7 @@ func (b *ImportBase) PlanPartner(put *command.PutPartner) *ImportPlan {
 		p.history.revoke(secretFingerprint, command.Secret_SECRET_WEBHOOK)
 	}
 	hadFingerprint := len(old.Fingerprints) > 0 || p.history.AwaitsFingerprint
-	p.history.AwaitsFingerprint = b.isPartial(put.Line) && hadFingerprint && len(next.Fingerprints) == 0
+	p.history.AwaitsFingerprint = put.Line.GetPartial() && hadFingerprint && len(next.Fingerprints) == 0
 	p.SameRecord = reflect.DeepEqual(*old, next)
 	p.Unchanged = p.SameRecord && p.history.AwaitsFingerprint == b.History.GetAwaitsFingerprint()
 	p.Widens = partnerWidenings(old, &next)
@@ -295,8 +291,11 @@ func (m *Machine) recordLine(line *command.ImportLine, plan *ImportPlan, key []b
 	if !m.takesLine(line) {
 		return
 	}
-	endsApprovals := len(plan.Widens) > 0 || m.version < VersionSafeguards
-	if known && endsApprovals {
+	endsApprovals := len(plan.Widens) > 0
+	if m.version < VersionSafeguards {
+		endsApprovals = known
+	}
+	if endsApprovals {
 		plan.history.Revision++
 		m.outdateWidenings(key, "an import")
 	}

@@ -16,7 +16,6 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 		return
 	}
 	base := m.PartnerBase(PartnerID(c.Id))
-	base.beforeSafeguards = m.version < VersionSafeguards
 	p := base.partnerOf(c, m.version)
 	plan := base.PlanPartner(c)
 	for _, f := range c.Fingerprints {

@@ -38,12 +38,13 @@ func (m *Machine) endPhoneDoubt(id CustomerID) {
 }
 
 // followPhone notes which former number the file has now, and whether it has changed to a revoked one.
-func (p *ImportPlan) followPhone(old *Customer, inLine []byte) {
+func (p *ImportPlan) followPhone(old *Customer, put *command.PutCustomer) {
 	// A number that is not protected has come from the file. That also covers the lines from before VersionSafeguards.
-	changed := !old.Protected.has(CredentialPhone)
+	changed := !old.Protected.has(CredentialPhone) || p.history.PhoneWaits
+	p.history.PhoneWaits = put.Line.GetPhoneWaits()
 	for _, f := range p.history.Former {
 		if f.Secret == command.Secret_SECRET_PHONE {
-			inFile := bytes.Equal(f.Value, inLine)
+			inFile := bytes.Equal(f.Value, put.PhoneSealed)
 			if inFile && f.LeftFile {
 				changed = true
 			}

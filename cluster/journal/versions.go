@@ -239,7 +239,7 @@ func resealNeeds(c *command.Reseal) versions {
 func putCustomerNeeds(c *command.PutCustomer) versions {
 	v := putCustomerFieldsNeed(c)
 	switch {
-	case c.GetLine().GetUnknownPassword():
+	case c.GetLine().GetPartial():
 		return knownFrom(VersionSafeguards)
 	case c.GetLine() != nil: // earlier batches apply the line by their own rules
 		v.batch = VersionSafeguards
@@ -383,6 +383,9 @@ func putPolicyNeeds(c *command.PutPolicy) versions {
 }
 
 func putPartnerNeeds(c *command.PutPartner) versions {
+	if c.GetLine().GetPartial() {
+		return knownFrom(VersionSafeguards)
+	}
 	v := firstVersion
 	if c.GetLine() != nil {
 		v = effectiveFrom(VersionSafeguards)

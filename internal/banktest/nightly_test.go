@@ -170,6 +170,11 @@ func TestNightly_APhoneThatChangesToARevokedOneIsListedUntilAnOperatorDecides(t 
 		}
 		b.sends(0, "customers", customerLine(101, phoneA, phoneB), mend)
 		b.hasPhone("u101", phoneA)
+
+		// A number that waits is the file's too.
+		b.sends(75, "customers", customerLine(102, phoneA, phoneB))
+		b.approves(b.by("ann", 0, "customers recover u102 --yes --phone "+phoneC))
+		b.sends(0, "customers", customerLine(102), "--id 102 --phone-only")
 	})
 }
 
@@ -184,5 +189,27 @@ func TestNightly_ANewCertificateSaysHowManyMandatesGoWithIt(t *testing.T) {
 		if said := b.sends(75, "partners", partnerLine("c", "")); strings.Contains(said, "mandates") {
 			t.Errorf("partner 7 has none:\n%s", said)
 		}
+	})
+}
+
+func TestNightly_TheApprovalOfANewCustomerIsUsedOnce(t *testing.T) {
+	runNightly(t, func(b nightlyBank) {
+		line := customerLine(105, "77105", "77101")
+		b.approves(b.sends(75, "customers", line))
+		b.sends(0, "customers", line)
+		b.sends(0, "customers", customerLine(105, `{"number":"77105","currency":"CNY"}`, ""))
+		b.sends(75, "customers", strings.Replace(line, `"tier"`, `"samePerson":false,"tier"`, 1))
+	})
+}
+
+func TestNightly_AnApprovedResetNeedsItsFieldOnlyOnce(t *testing.T) {
+	runNightly(t, func(b nightlyBank) {
+		next := customerLine(101, firstPassword, otherPassword, phoneA, phoneB)
+		said := b.sends(75, "customers", strings.Replace(next, `"tier"`, `"resetPassword":true,"resetPhone":true,"tier"`, 1), "neither authenticator nor phone")
+		b.sends(75, "customers", next, "the password is not replaced")
+		b.approves(said)
+		b.sends(75, "customers", customerLine(101, firstPassword, "eight-storks-on-the-roof", phoneA, phoneC), "the password is not replaced")
+		b.sends(0, "customers", next, "passwords replaced: 1, phones replaced: 1")
+		b.signsIn("u101", otherPassword, true)
 	})
 }

@@ -194,7 +194,11 @@ func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error
 		t.say("%s", summary)
 	}
 	if result.Waiting > 0 && !dry {
-		waits := fmt.Errorf("the lines that widen access are not imported yet. %v Then repeat this command", phrase.New("effect.request-waits", "number", result.Request))
+		request := phrase.New("effect.request-waits", "number", result.Request)
+		if result.Request == 0 { // the node was too busy to look it up
+			request = phrase.New("effect.if-approved", "command", "netbank approvals list")
+		}
+		waits := fmt.Errorf("the lines that widen access are not imported yet. %v Then repeat this command", request)
 		return &exit.Error{Code: exitNotNow, Err: errors.Join(rejected, waits)}
 	}
 	return rejected

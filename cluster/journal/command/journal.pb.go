@@ -2853,6 +2853,7 @@ type ImportLine struct {
 	// The rest is from Batch.version 25 on.
 	Partial         bool `protobuf:"varint,9,opt,name=partial,proto3" json:"partial,omitempty"`                                         // this is the part of a line that need not wait for a second operator
 	UnknownPassword bool `protobuf:"varint,10,opt,name=unknown_password,json=unknownPassword,proto3" json:"unknown_password,omitempty"` // nobody knows the password, which only takes the place of a revoked one
+	PhoneWaits      bool `protobuf:"varint,11,opt,name=phone_waits,json=phoneWaits,proto3" json:"phone_waits,omitempty"`                // the file has another phone number, which waits
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2950,6 +2951,13 @@ func (x *ImportLine) GetUnknownPassword() bool {
 	return false
 }
 
+func (x *ImportLine) GetPhoneWaits() bool {
+	if x != nil {
+		return x.PhoneWaits
+	}
+	return false
+}
+
 // ImportHistory is stored for a customer or a partner whose record does not tell all that imports must know.
 type ImportHistory struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -2960,6 +2968,7 @@ type ImportHistory struct {
 	Reassigned        bool                   `protobuf:"varint,5,opt,name=reassigned,proto3" json:"reassigned,omitempty"`                                        // the id has gone to another person before
 	Incomplete        uint32                 `protobuf:"varint,6,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                                        // those of tracked that were protected before there was a history
 	AwaitsFingerprint bool                   `protobuf:"varint,7,opt,name=awaits_fingerprint,json=awaitsFingerprint,proto3" json:"awaits_fingerprint,omitempty"` // the partner's last fingerprint has given way to one that waits for approval
+	PhoneWaits        bool                   `protobuf:"varint,8,opt,name=phone_waits,json=phoneWaits,proto3" json:"phone_waits,omitempty"`                      // as in the last ImportLine
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3039,6 +3048,13 @@ func (x *ImportHistory) GetIncomplete() uint32 {
 func (x *ImportHistory) GetAwaitsFingerprint() bool {
 	if x != nil {
 		return x.AwaitsFingerprint
+	}
+	return false
+}
+
+func (x *ImportHistory) GetPhoneWaits() bool {
+	if x != nil {
+		return x.PhoneWaits
 	}
 	return false
 }
@@ -12121,7 +12137,7 @@ const file_journal_proto_rawDesc = "" +
 	"\tunchanged\x18\x19 \x01(\rH\x00R\tunchanged\x88\x01\x01\x12/\n" +
 	"\x04line\x18\x1a \x01(\v2\x1b.netbank.journal.ImportLineR\x04lineB\f\n" +
 	"\n" +
-	"_unchanged\"\x8f\x02\n" +
+	"_unchanged\"\xb0\x02\n" +
 	"\n" +
 	"ImportLine\x12\x12\n" +
 	"\x04base\x18\x01 \x01(\fR\x04base\x12\x16\n" +
@@ -12133,7 +12149,9 @@ const file_journal_proto_rawDesc = "" +
 	"\tfeed_only\x18\b \x01(\bR\bfeedOnly\x12\x18\n" +
 	"\apartial\x18\t \x01(\bR\apartial\x12)\n" +
 	"\x10unknown_password\x18\n" +
-	" \x01(\bR\x0funknownPassword\"\xa0\x02\n" +
+	" \x01(\bR\x0funknownPassword\x12\x1f\n" +
+	"\vphone_waits\x18\v \x01(\bR\n" +
+	"phoneWaits\"\xc1\x02\n" +
 	"\rImportHistory\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x129\n" +
 	"\x06former\x18\x02 \x03(\v2!.netbank.journal.FormerCredentialR\x06former\x12\x18\n" +
@@ -12145,7 +12163,9 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"incomplete\x18\x06 \x01(\rR\n" +
 	"incomplete\x12-\n" +
-	"\x12awaits_fingerprint\x18\a \x01(\bR\x11awaitsFingerprint\"\xaa\x01\n" +
+	"\x12awaits_fingerprint\x18\a \x01(\bR\x11awaitsFingerprint\x12\x1f\n" +
+	"\vphone_waits\x18\b \x01(\bR\n" +
+	"phoneWaits\"\xaa\x01\n" +
 	"\x10FormerCredential\x12/\n" +
 	"\x06secret\x18\x01 \x01(\x0e2\x17.netbank.journal.SecretR\x06secret\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +

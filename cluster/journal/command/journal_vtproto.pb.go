@@ -2839,6 +2839,16 @@ func (m *ImportLine) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.PhoneWaits {
+		i--
+		if m.PhoneWaits {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x58
+	}
 	if m.UnknownPassword {
 		i--
 		if m.UnknownPassword {
@@ -2949,6 +2959,16 @@ func (m *ImportHistory) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.PhoneWaits {
+		i--
+		if m.PhoneWaits {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x40
 	}
 	if m.AwaitsFingerprint {
 		i--
@@ -12260,6 +12280,9 @@ func (m *ImportLine) SizeVT() (n int) {
 	if m.UnknownPassword {
 		n += 2
 	}
+	if m.PhoneWaits {
+		n += 2
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -12292,6 +12315,9 @@ func (m *ImportHistory) SizeVT() (n int) {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Incomplete))
 	}
 	if m.AwaitsFingerprint {
+		n += 2
+	}
+	if m.PhoneWaits {
 		n += 2
 	}
 	n += len(m.unknownFields)
@@ -21565,6 +21591,26 @@ func (m *ImportLine) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.UnknownPassword = bool(v != 0)
+		case 11:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PhoneWaits", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.PhoneWaits = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -21766,6 +21812,26 @@ func (m *ImportHistory) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.AwaitsFingerprint = bool(v != 0)
+		case 8:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PhoneWaits", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.PhoneWaits = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

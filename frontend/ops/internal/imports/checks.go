@@ -19,6 +19,7 @@ func (p *Importer) warningsOf(l *Line) (all []error) {
 	warn(l.compared.GetPartial() && !l.plan.SameRecord, "%s: what the line takes away applies at once, like what is approved; the rest waits", l.name)
 	if c := l.command.GetPutCustomer(); c != nil {
 		warn(len(c.Accounts) == 0, "customer %d has no account, and cannot pay", c.Id)
+		warn(len(c.TotpSealed)+len(c.PhoneSealed) == 0, "customer %d has neither authenticator nor phone until the line is approved and imported again", c.Id)
 		warn(c.Locale != "" && c.Locale != localeEnglish && c.Locale != localeChinese,
 			"customer %d: locale %.20q is neither %s nor %s, so messages are in the language of the pages", c.Id, c.Locale, localeEnglish, localeChinese)
 		return all

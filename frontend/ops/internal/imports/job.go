@@ -240,6 +240,7 @@ func (i *Job) try(from source, aside *waitingLine) error {
 		return err
 	}
 	from.id = max(l.command.GetPutCustomer().GetId(), uint64(l.command.GetPutPartner().GetId())) // the line may have the field twice
+	i.addApprovedReset(from, l)
 	if i.Strict {
 		err = checkStrictly(from.text, l)
 	}
@@ -313,8 +314,8 @@ func refused(cmd *journal.Command, verdict journal.Verdict) error {
 		return wasRemoved(put.Id)
 	case verdict == journal.KeyConflict && put != nil:
 		return fmt.Errorf("customer %d: another customer has one of these IBANs for another account number; correct it, or first import that customer without it", put.Id)
-	case verdict == journal.BadCommand && put.GetLine().GetUnknownPassword():
-		return fmt.Errorf("customer %d: resetPassword with approval needs this version of netbank on all coordinators; finish the upgrade and import the line again", put.Id)
+	case verdict == journal.BadCommand && journal.KindSince(cmd) == journal.VersionSafeguards:
+		return errWholeLineWaits
 	case verdict == journal.BadCommand && put.GetOldHash():
 		return fmt.Errorf("customer %d: this passwordHash needs this version of netbank on all nodes; finish the upgrade and import the line again", put.Id)
 	case verdict == journal.BadCommand && put.GetPerson() == command.Person_PERSON_OTHER:

@@ -42,6 +42,22 @@ func (i *Job) split(w *waitingLine, l *Line) (*splitLine, error) {
 	return s, s.err
 }
 
+// addApprovedReset gives a line the resetPassword with which its password was approved. A file may have that field for one night only.
+func (i *Job) addApprovedReset(from source, l *Line) {
+	protected := l.plan.Withheld&journal.CredentialPassword != 0 && l.plan.Revoked&journal.CredentialPassword == 0
+	if !i.guarded || !protected {
+		return
+	}
+	s := &splitLine{job: i, waiting: &waitingLine{source: from}, whole: l}
+	i.view(func(m *journal.Machine) { s.scope = m.ApprovalScope(false, from.id) })
+	if password, _, _ := s.credentials(); !s.waits("resetPassword", password) {
+		put := l.command.GetPutCustomer()
+		put.ResetPassword = true
+		l.plan = l.base.PlanCustomer(put)
+		i.markUnchanged(put, l)
+	}
+}
+
 // waits reports whether a value that widens access lacks an approval.
 func (s *splitLine) waits(field string, value ...string) bool {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %q", s.whole.name, s.scope, field, value))
@@ -82,6 +98,7 @@ func (s *splitLine) splitCustomer() {
 	if old.ID == 0 {
 		return
 	}
+	part.Line.PhoneWaits = !bytes.Equal(part.PhoneSealed, l.command.GetPutCustomer().PhoneSealed)
 	s.job.markOldHash(part)
 	cmd := &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: part}}
 	s.part = &Line{command: cmd, name: l.name, base: l.base, compared: part.Line, plan: l.base.PlanCustomer(part)}
@@ -125,6 +142,9 @@ func (s *splitLine) takeCredentials(part *command.PutCustomer) {
 	take := func(kind journal.Credentials, value string, sealed []byte, resets bool, partSealed *[]byte, partResets *bool) (revoked bool) {
 		isNew := s.whole.plan.Replaced&kind != 0 && value != ""
 		waits := isNew && s.waits(kind.String(), value)
+		if waits && resets && kind == journal.CredentialPassword {
+			s.waits("resetPassword", value) // for addApprovedReset
+		}
 		revoked = waits && resets && !*partResets
 		switch {
 		case revoked:
