@@ -87,8 +87,16 @@ func (h importHistory) replace(secret command.Secret, old, next []byte) {
 
 // revoke revokes all former credentials of these kinds.
 func (h importHistory) revoke(secrets ...command.Secret) {
+	for _, secret := range secrets {
+		h.revokeExcept(secret, nil)
+	}
+}
+
+func (h importHistory) revokeExcept(secret command.Secret, spared [][]byte) {
 	for _, f := range h.Former {
-		f.Revoked = f.Revoked || slices.Contains(secrets, f.Secret)
+		if f.Secret == secret && !slices.ContainsFunc(spared, func(value []byte) bool { return bytes.Equal(value, f.Value) }) {
+			f.Revoked = true
+		}
 	}
 }
 

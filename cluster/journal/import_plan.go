@@ -54,7 +54,7 @@ func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
 		p.reassign(old, old.Differs(put))
 	default:
 		p.chooseCredentials(old, put)
-		p.mergeCredentials(old, b.blocked)
+		p.mergeCredentials(old, b.blocked, put.Line.GetSuccessors())
 	}
 	if !b.beforeSafeguards {
 		p.followPhone(old, put)
@@ -147,7 +147,7 @@ func (p *ImportPlan) isProtected(old *Customer, c credential, hashed bool) bool 
 }
 
 // mergeCredentials completes the record and the history after chooseCredentials.
-func (p *ImportPlan) mergeCredentials(old *Customer, blocked bool) {
+func (p *ImportPlan) mergeCredentials(old *Customer, blocked bool, successors [][]byte) {
 	record := &p.record
 	for i, c := range record.credentials() {
 		replaced := p.Replaced.has(c.kind)
@@ -156,7 +156,7 @@ func (p *ImportPlan) mergeCredentials(old *Customer, blocked bool) {
 		replacedDuringBlock := replaced && blocked
 		p.mergeCredential(c, *old.credentials()[i].sealed)
 		if reset || replacedDuringBlock {
-			p.history.revoke(c.secret)
+			p.history.revokeExcept(c.secret, successors)
 		}
 		p.markCredential(old, c.kind, reset)
 		p.endsSession = p.endsSession || replaced || reset

@@ -213,3 +213,16 @@ func TestNightly_AnApprovedResetNeedsItsFieldOnlyOnce(t *testing.T) {
 		b.signsIn("u101", otherPassword, true)
 	})
 }
+
+func TestNightly_AResetCanGoBackToFormerCredentials(t *testing.T) {
+	runNightly(t, func(b nightlyBank) {
+		faulty := customerLine(101, firstPassword, otherPassword, phoneA, phoneB)
+		corrected := customerLine(101, `"tier"`, `"resetPassword":true,"resetPhone":true,"tier"`)
+		for _, line := range []string{faulty, corrected} {
+			b.approves(b.sends(75, "customers", line))
+			b.sends(0, "customers", line, "passwords replaced: 1, phones replaced: 1")
+		}
+		b.signsIn("u101", firstPassword, true)
+		b.hasPhone("u101", phoneA)
+	})
+}

@@ -23,7 +23,9 @@ func (s *sequence) changePassword(string) bool {
 	chosen := s.invent(password)
 	b.open("/security")
 	b.submit(b.form("password"), "present", s.values[s.current[password]], "chosen", s.values[chosen], "again", s.values[chosen])
-	if ok = b.acceptedIf(b.confirmAnyhow() && strings.HasSuffix(b.page.URL, "password-changed")); ok {
+	changed := func() bool { return strings.HasSuffix(b.page.URL, "password-changed") }
+	confirmed := changed() || b.confirmAnyhow() // a customer without a factor is asked for none
+	if ok = b.acceptedIf(confirmed && changed()); ok {
 		s.replace(chosen)
 	}
 	return ok

@@ -126,7 +126,11 @@ func (s *sequence) getBack(string) bool {
 	if s.payWithOwnPhone() {
 		return true
 	}
-	s.report(&violation{ruleWayBack, "payment", "the customer cannot pay with the own phone"})
+	subject := "payment"
+	if said, _ := s.command(operator, "hold", "show"); strings.Contains(said, "held after a restore") {
+		subject = "hold" // or shrinking would keep a restore and drop its reconciliation
+	}
+	s.report(&violation{ruleWayBack, subject, "the customer cannot pay with the own phone"})
 	return false
 }
 

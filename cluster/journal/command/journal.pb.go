@@ -2851,9 +2851,10 @@ type ImportLine struct {
 	Reason       string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
 	FeedOnly     bool                   `protobuf:"varint,8,opt,name=feed_only,json=feedOnly,proto3" json:"feed_only,omitempty"` // the audit event of a widening is kept out of the audit log, which is short
 	// The rest is from Batch.version 25 on.
-	Partial         bool `protobuf:"varint,9,opt,name=partial,proto3" json:"partial,omitempty"`                                         // this is the part of a line that need not wait for a second operator
-	UnknownPassword bool `protobuf:"varint,10,opt,name=unknown_password,json=unknownPassword,proto3" json:"unknown_password,omitempty"` // nobody knows the password, which only takes the place of a revoked one
-	PhoneWaits      bool `protobuf:"varint,11,opt,name=phone_waits,json=phoneWaits,proto3" json:"phone_waits,omitempty"`                // the file has another phone number, which waits
+	Partial         bool     `protobuf:"varint,9,opt,name=partial,proto3" json:"partial,omitempty"`                                         // this is the part of a line that need not wait for a second operator
+	UnknownPassword bool     `protobuf:"varint,10,opt,name=unknown_password,json=unknownPassword,proto3" json:"unknown_password,omitempty"` // nobody knows the password, which only takes the place of a revoked one
+	PhoneWaits      bool     `protobuf:"varint,11,opt,name=phone_waits,json=phoneWaits,proto3" json:"phone_waits,omitempty"`                // the file has another phone number, which waits
+	Successors      [][]byte `protobuf:"bytes,12,rep,name=successors,proto3" json:"successors,omitempty"`                                   // sealed credentials that wait; a reset does not revoke them as former ones
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2956,6 +2957,13 @@ func (x *ImportLine) GetPhoneWaits() bool {
 		return x.PhoneWaits
 	}
 	return false
+}
+
+func (x *ImportLine) GetSuccessors() [][]byte {
+	if x != nil {
+		return x.Successors
+	}
+	return nil
 }
 
 // ImportHistory is stored for a customer or a partner whose record does not tell all that imports must know.
@@ -12137,7 +12145,7 @@ const file_journal_proto_rawDesc = "" +
 	"\tunchanged\x18\x19 \x01(\rH\x00R\tunchanged\x88\x01\x01\x12/\n" +
 	"\x04line\x18\x1a \x01(\v2\x1b.netbank.journal.ImportLineR\x04lineB\f\n" +
 	"\n" +
-	"_unchanged\"\xb0\x02\n" +
+	"_unchanged\"\xd0\x02\n" +
 	"\n" +
 	"ImportLine\x12\x12\n" +
 	"\x04base\x18\x01 \x01(\fR\x04base\x12\x16\n" +
@@ -12151,7 +12159,10 @@ const file_journal_proto_rawDesc = "" +
 	"\x10unknown_password\x18\n" +
 	" \x01(\bR\x0funknownPassword\x12\x1f\n" +
 	"\vphone_waits\x18\v \x01(\bR\n" +
-	"phoneWaits\"\xc1\x02\n" +
+	"phoneWaits\x12\x1e\n" +
+	"\n" +
+	"successors\x18\f \x03(\fR\n" +
+	"successors\"\xc1\x02\n" +
 	"\rImportHistory\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x129\n" +
 	"\x06former\x18\x02 \x03(\v2!.netbank.journal.FormerCredentialR\x06former\x12\x18\n" +

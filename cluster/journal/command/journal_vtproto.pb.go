@@ -2839,6 +2839,15 @@ func (m *ImportLine) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.Successors) > 0 {
+		for iNdEx := len(m.Successors) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.Successors[iNdEx])
+			copy(dAtA[i:], m.Successors[iNdEx])
+			i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.Successors[iNdEx])))
+			i--
+			dAtA[i] = 0x62
+		}
+	}
 	if m.PhoneWaits {
 		i--
 		if m.PhoneWaits {
@@ -12283,6 +12292,12 @@ func (m *ImportLine) SizeVT() (n int) {
 	if m.PhoneWaits {
 		n += 2
 	}
+	if len(m.Successors) > 0 {
+		for _, b := range m.Successors {
+			l = len(b)
+			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+		}
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -21611,6 +21626,38 @@ func (m *ImportLine) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.PhoneWaits = bool(v != 0)
+		case 12:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Successors", wireType)
+			}
+			var byteLen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				byteLen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if byteLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + byteLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Successors = append(m.Successors, make([]byte, postIndex-iNdEx))
+			copy(m.Successors[len(m.Successors)-1], dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -149,6 +149,7 @@ func (s *splitLine) takeCredentials(part *command.PutCustomer) {
 		switch {
 		case revoked:
 			*partSealed = nil
+			part.Line.Successors = append(part.Line.Successors, sealed)
 		case !waits:
 			*partSealed = sealed
 		}
