@@ -48,10 +48,11 @@ func (s *sequence) checkWarning(l customerLine, o *outcome) {
 	if changed && revoked && !named {
 		s.report(&violation{ruleWayBack, "warning", "a line changes the phone to a revoked one, and the import prints no command"})
 	}
-	if named && !changed && !s.listed {
+	if named && !changed && !s.phoneWaits && !s.listed {
 		s.report(&violation{ruleWayBack, "false alarm", "a line that keeps its phone lists the customer"})
 	}
 	s.listed = s.listed || named
+	s.phoneWaits = o.waits && strings.Contains(o.widens, "new phone")
 }
 
 // readStatus returns the command that the status prints for this customer, or nil.

@@ -67,6 +67,7 @@ type sequence struct {
 	neighbours        map[string]*neighbour // by the kind of file
 	ownPhones         map[int]right         // by person
 	listed            bool                  // a line has changed the phone to a revoked one, and no operator has decided
+	phoneWaits        bool                  // the last line's change of the phone is not applied, so the next line makes it again
 	awaitsCertificate bool                  // the partner had one before its line began to wait
 	accountOf         map[right]right       // by mandate
 	requests          []request
