@@ -39,13 +39,16 @@ func (c *consoleLab) now(t *testing.T) {
 		return settled != before && settled != "0" && settled != "–"
 	})
 	o.sees(`.plot:not(.blank)`)
+	if text := o.text(); !slices.Contains(strings.Fields(text), "Pause") {
+		t.Errorf("with JavaScript the button is missing:\n%s", text)
+	}
 
 	plain := c.guest(t, "zh-CN", false)
 	plain.goTo("/")
 	for _, chart := range []string{"payments", "latency", "limit", "line", "queue", "workers"} {
 		plain.sees("#chart-" + chart + " tbody td")
 	}
-	if text := plain.text(); strings.Contains(text, "暂停") {
+	if text := plain.text(); slices.Contains(strings.Fields(text), "暂停") { // sentences may have the word too
 		t.Errorf("without JavaScript there is a button that cannot work:\n%s", text)
 	}
 }
