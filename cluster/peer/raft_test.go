@@ -142,7 +142,8 @@ func newVoters(t *testing.T, r *fixture) []*voter {
 	return voters
 }
 
-// leader waits until one of the voters leads and has applied an entry.
+// leader waits until one of the voters leads and has applied an entry. A pause of the process ends the lease,
+// so that voter may not lead by the time that the caller looks.
 func leader(t *testing.T, voters []*voter, entry string) *voter {
 	t.Helper()
 	var found *voter
@@ -170,11 +171,13 @@ func everywhere(t *testing.T, voters []*voter, entry string) {
 func TestRaftElectsANewLeaderThroughThePort(t *testing.T) {
 	r := newFixture(t)
 	voters := newVoters(t, r)
-	first := leader(t, voters, "one")
-	everywhere(t, voters, "one")
-	if addr, id := first.raft.LeaderWithID(); string(addr) != Name(first.node) || string(id) != Name(first.node) {
-		t.Fatalf("the leader is known as %s at %s, want its name", id, addr)
-	}
+	var first *voter
+	eventually(t, "the leader's ID and address are its name", func() bool {
+		first = leader(t, voters, "one")
+		everywhere(t, voters, "one")
+		addr, id := first.raft.LeaderWithID()
+		return string(addr) == Name(first.node) && string(id) == Name(first.node)
+	})
 	// As with a killed process, its connections end, and nobody answers at its address.
 	first.port.Close()
 	second := leader(t, voters, "two")
@@ -196,22 +199,25 @@ func TestRaftElectsANewLeaderThroughThePort(t *testing.T) {
 func TestRaftInstallsASnapshotThroughThePort(t *testing.T) {
 	r := newFixture(t)
 	voters := newVoters(t, r)
-	first := leader(t, voters, "begin")
-	lagging := voters[first.node%3]
-	lagging.stop(t)
 	for i := range 40 {
-		if err := first.raft.Apply(fmt.Appendf(nil, "entry-%d", i), 5*time.Second).Error(); err != nil {
+		leader(t, voters, fmt.Sprintf("entry-%d", i))
+	}
+	everywhere(t, voters, "entry-39")
+	for _, v := range voters {
+		if err := v.raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := first.raft.Snapshot().Error(); err != nil {
-		t.Fatal(err)
-	}
+	lagging := voters[0]
+	lagging.stop(t)
 	// The disk is empty, so only a snapshot can restore what the log no longer contains.
 	lagging.store, lagging.snapshots = raft.NewInmemStore(), raft.NewInmemSnapshotStore()
 	lagging.start(t)
 	everywhere(t, voters, "entry-0")
 	everywhere(t, voters, "entry-39")
+	if len(must(lagging.snapshots.List())) == 0 {
+		t.Fatal("the node caught up without a snapshot")
+	}
 }
 
 func TestRaftContinuesDuringARotationOfTheAuthority(t *testing.T) {
