@@ -338,68 +338,72 @@ func TestRule5_TheTailIsListedAndOnlyTakesRightsAway(t *testing.T) {
 // A power cut destroys two of three disks. The third node is restarted, and then stopped.
 func TestReplayDirectory_TheLastDiskHasAllThatItsNodeApplied(t *testing.T) {
 	t.Parallel()
-	c := newThreeNodes(t)
-	leader := c.leader()
-	last := c.others(leader)[0]
-	for n := range uint64(3) {
-		c.acknowledge(n + 1)
-		c.same()
-		if n < 2 {
-			if err := last.Snapshot(); err != nil {
-				t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		c := newThreeNodes(t)
+		leader := c.leader()
+		last := c.others(leader)[0]
+		for n := range uint64(3) {
+			c.acknowledge(n + 1)
+			c.same()
+			if n < 2 {
+				if err := last.Snapshot(); err != nil {
+					t.Fatal(err)
+				}
 			}
 		}
-	}
-	want, dir := digest(t, last.Replica), last.cfg.Dir
-	_, err := ReplayDirectory(t.Context(), ReplayConfig{Scratch: t.TempDir()}, dir, io.Discard)
-	wantError(t, err, ErrLocked)
-	for node := range c.nodes {
-		c.stop(node)
-	}
-	_, err = c.open(last.cfg.Node).Backup("", "")
-	wantError(t, err, ErrNotApplied)
-	c.stop(last.cfg.Node)
-
-	whole := func() replayOf {
-		t.Helper()
-		got := fromDirectory(t, ReplayConfig{}, dir)
-		if got.err != nil || got.digest != want || got.Header.Node != last.cfg.Node || got.Header.Cluster != "test" {
-			t.Fatalf("%+v with %d customers: %v", got.Header, got.customers, got.err)
+		want, dir := digest(t, last.Replica), last.cfg.Dir
+		_, err := ReplayDirectory(t.Context(), ReplayConfig{Scratch: t.TempDir()}, dir, io.Discard)
+		wantError(t, err, ErrLocked)
+		for node := range c.nodes {
+			c.stop(node)
 		}
-		return got
-	}
-	first := whole()
-	snapshots, _ := filepath.Glob(filepath.Join(dir, snapshotsName, "0*", liveName))
-	if err := os.WriteFile(slices.Max(snapshots), []byte("damaged"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if second := whole(); second.Snapshot == 0 || second.Snapshot >= first.Snapshot {
-		t.Errorf("with a damaged snapshot at %d, the replay began at %d", first.Snapshot, second.Snapshot)
-	}
-	if err := os.WriteFile(filepath.Join(dir, committedName), []byte(strings.Repeat("\x01", 12)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if got := fromDirectory(t, ReplayConfig{}, dir); got.err != nil || got.customers != 2 {
-		t.Errorf("with a damaged note: %d customers, %v", got.customers, got.err)
-	}
-	_, err = ReplayDirectory(t.Context(), ReplayConfig{}, t.TempDir(), io.Discard)
-	wantError(t, err, ErrNoJournal, "coordinator")
+		_, err = c.open(last.cfg.Node).Backup("", "")
+		wantError(t, err, ErrNotApplied)
+		c.stop(last.cfg.Node)
+
+		whole := func() replayOf {
+			t.Helper()
+			got := fromDirectory(t, ReplayConfig{}, dir)
+			if got.err != nil || got.digest != want || got.Header.Node != last.cfg.Node || got.Header.Cluster != "test" {
+				t.Fatalf("%+v with %d customers: %v", got.Header, got.customers, got.err)
+			}
+			return got
+		}
+		first := whole()
+		snapshots, _ := filepath.Glob(filepath.Join(dir, snapshotsName, "0*", liveName))
+		if err := os.WriteFile(slices.Max(snapshots), []byte("damaged"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if second := whole(); second.Snapshot == 0 || second.Snapshot >= first.Snapshot {
+			t.Errorf("with a damaged snapshot at %d, the replay began at %d", first.Snapshot, second.Snapshot)
+		}
+		if err := os.WriteFile(filepath.Join(dir, committedName), []byte(strings.Repeat("\x01", 12)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := fromDirectory(t, ReplayConfig{}, dir); got.err != nil || got.customers != 2 {
+			t.Errorf("with a damaged note: %d customers, %v", got.customers, got.err)
+		}
+		_, err = ReplayDirectory(t.Context(), ReplayConfig{}, t.TempDir(), io.Discard)
+		wantError(t, err, ErrNoJournal, "coordinator")
+	})
 }
 
 // A leader that is cut off has entries that the others replace.
 func TestReplayDirectory_LeavesOutWhatALeaderCouldNotCommit(t *testing.T) {
 	t.Parallel()
-	c := newThreeNodes(t)
-	c.acknowledge(1)
-	leader := c.leader()
-	c.part(leader.cfg.Node)
-	for _, f := range []Future{leader.Propose(encode(t, customer(2))), leader.Propose(encode(t, customer(3)))} {
-		if _, err := f.Wait(); err == nil {
-			t.Fatal("an entry was committed without a quorum")
+	inVirtualTime(t, func(t *testing.T) {
+		c := newThreeNodes(t)
+		c.acknowledge(1)
+		leader := c.leader()
+		c.part(leader.cfg.Node)
+		for _, f := range []Future{leader.Propose(encode(t, customer(2))), leader.Propose(encode(t, customer(3)))} {
+			if _, err := f.Wait(); err == nil {
+				t.Fatal("an entry was committed without a quorum")
+			}
 		}
-	}
-	c.stop(leader.cfg.Node)
-	if got := fromDirectory(t, ReplayConfig{}, leader.cfg.Dir); got.err != nil || got.customers != 1 {
-		t.Errorf("%d customers, %v", got.customers, got.err)
-	}
+		c.stop(leader.cfg.Node)
+		if got := fromDirectory(t, ReplayConfig{}, leader.cfg.Dir); got.err != nil || got.customers != 1 {
+			t.Errorf("%d customers, %v", got.customers, got.err)
+		}
+	})
 }

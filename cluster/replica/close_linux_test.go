@@ -27,16 +27,18 @@ func TestClose_TakesASnapshotOnlyAfterMuchLog(t *testing.T) {
 
 func TestClose_ALeaderOfOthersDoesNotWaitForASnapshot(t *testing.T) {
 	t.Parallel()
-	c := newThreeNodes(t)
-	c.acknowledge(1)
-	c.same()
-	leader := c.leader()
-	for _, n := range []*testNode{c.others(leader)[0], leader} {
-		n.machine.bytes.Store(closeSnapshotBytes)
-		if n.snapshotAtClose(); (n.Stats().Snapshots == 0) != (n == leader) {
-			t.Errorf("%+v", n.Stats())
+	inVirtualTime(t, func(t *testing.T) {
+		c := newThreeNodes(t)
+		c.acknowledge(1)
+		c.same()
+		leader := c.leader()
+		for _, n := range []*testNode{c.others(leader)[0], leader} {
+			n.machine.bytes.Store(closeSnapshotBytes)
+			if n.snapshotAtClose(); (n.Stats().Snapshots == 0) != (n == leader) {
+				t.Errorf("%+v", n.Stats())
+			}
 		}
-	}
+	})
 }
 
 func TestClose_AnAbandonedSnapshotLeavesNothing(t *testing.T) {

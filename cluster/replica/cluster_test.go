@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -22,6 +23,15 @@ import (
 // quick has the timeouts for clusters in one process: elections take 0.2 to 0.4 s. With the race detector, everything
 // is several times slower, and a node that gets no processor time must not look like one that is gone.
 var quick = timing{heartbeat: patience * 200 * time.Millisecond, election: patience * 200 * time.Millisecond, lease: patience * 150 * time.Millisecond}
+
+// inVirtualTime runs a test on a clock that stands still while the process is paused or waits for its disk.
+// On the real clock, either can end the leader's lease.
+func inVirtualTime(t *testing.T, test func(t *testing.T)) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // for messages that nobody waits for
+		test(t)
+	})
+}
 
 // wire is a node's transport in memory, with faults that can be injected.
 type wire struct {

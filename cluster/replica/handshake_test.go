@@ -60,45 +60,47 @@ func FuzzVersionFile(f *testing.F) {
 // Whatever another node sends, Raft receives only messages for this disk of this cluster.
 func TestOnlyMessagesForThisDiskReachRaft(t *testing.T) {
 	t.Parallel()
-	c := newThreeNodes(t)
-	c.same()
-	leader := c.leader()
-	victim := c.others(leader)[0]
-	disk := findMember(leader.Members(), victim.cfg.Node).Disk
-	last := victim.Stats().LastIndex
-	term, _ := leader.Leadership()
-	_, stranger := raft.NewInmemTransport("stranger")
-	stranger.Connect(victim.at, victim.wire.InmemTransport)
-	f := func(addr string, says string) {
-		t.Helper()
-		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("node-9"), Addr: []byte(addr)}
-		errs := []error{
-			stranger.AppendEntries("", victim.at, &raft.AppendEntriesRequest{RPCHeader: header, Term: 1000}, &raft.AppendEntriesResponse{}),
-			stranger.RequestVote("", victim.at, &raft.RequestVoteRequest{RPCHeader: header, Term: 1000}, &raft.RequestVoteResponse{}),
-			stranger.RequestPreVote("", victim.at, &raft.RequestPreVoteRequest{RPCHeader: header, Term: 1000}, &raft.RequestPreVoteResponse{}),
-			stranger.TimeoutNow("", victim.at, &raft.TimeoutNowRequest{RPCHeader: header}, &raft.TimeoutNowResponse{}),
-			stranger.InstallSnapshot("", victim.at, &raft.InstallSnapshotRequest{RPCHeader: header, Term: 1000}, &raft.InstallSnapshotResponse{}, strings.NewReader("x")),
-		}
-		for i, err := range errs {
-			if err == nil || !containsText(err.Error(), says) {
-				t.Errorf("%q, message %d: %v, want %q", addr, i, err, says)
+	inVirtualTime(t, func(t *testing.T) {
+		c := newThreeNodes(t)
+		c.same()
+		leader := c.leader()
+		victim := c.others(leader)[0]
+		disk := findMember(leader.Members(), victim.cfg.Node).Disk
+		last := victim.Stats().LastIndex
+		term, _ := leader.Leadership()
+		_, stranger := raft.NewInmemTransport("stranger")
+		stranger.Connect(victim.at, victim.wire.InmemTransport)
+		f := func(addr string, says string) {
+			t.Helper()
+			header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("node-9"), Addr: []byte(addr)}
+			errs := []error{
+				stranger.AppendEntries("", victim.at, &raft.AppendEntriesRequest{RPCHeader: header, Term: 1000}, &raft.AppendEntriesResponse{}),
+				stranger.RequestVote("", victim.at, &raft.RequestVoteRequest{RPCHeader: header, Term: 1000}, &raft.RequestVoteResponse{}),
+				stranger.RequestPreVote("", victim.at, &raft.RequestPreVoteRequest{RPCHeader: header, Term: 1000}, &raft.RequestPreVoteResponse{}),
+				stranger.TimeoutNow("", victim.at, &raft.TimeoutNowRequest{RPCHeader: header}, &raft.TimeoutNowResponse{}),
+				stranger.InstallSnapshot("", victim.at, &raft.InstallSnapshotRequest{RPCHeader: header, Term: 1000}, &raft.InstallSnapshotResponse{}, strings.NewReader("x")),
+			}
+			for i, err := range errs {
+				if err == nil || !containsText(err.Error(), says) {
+					t.Errorf("%q, message %d: %v, want %q", addr, i, err, says)
+				}
 			}
 		}
-	}
-	f("", "not a greeting")
-	f("host-1:7000", "not a greeting")
-	f(helloMark, "not a greeting")
-	f(toMark+"test\x00"+disk, "not a greeting")
-	f(toMark+"test\x00"+disk+"\x00", "disk")
-	f(toMark+"other\x00"+disk+"\x00host-1:7000", "for cluster")
-	f(toMark+"test\x000123456789abcdef\x00host-1:7000", "new number")
-	f(toMark+"test\x00\x00host-1:7000", "new number")
-	f(strings.Repeat("x", 1<<16), "not a greeting")
-	if now, leading := leader.Leadership(); !leading || now != term || victim.Stats().Term != term || victim.Stats().LastIndex < last {
-		t.Errorf("a stranger changed term %d: leading %t in term %d, %+v", term, leading, now, victim.Stats())
-	}
-	c.acknowledge(1)
-	c.same()
+		f("", "not a greeting")
+		f("host-1:7000", "not a greeting")
+		f(helloMark, "not a greeting")
+		f(toMark+"test\x00"+disk, "not a greeting")
+		f(toMark+"test\x00"+disk+"\x00", "disk")
+		f(toMark+"other\x00"+disk+"\x00host-1:7000", "for cluster")
+		f(toMark+"test\x000123456789abcdef\x00host-1:7000", "new number")
+		f(toMark+"test\x00\x00host-1:7000", "new number")
+		f(strings.Repeat("x", 1<<16), "not a greeting")
+		if now, leading := leader.Leadership(); !leading || now != term || victim.Stats().Term != term || victim.Stats().LastIndex < last {
+			t.Errorf("a stranger changed term %d: leading %t in term %d, %+v", term, leading, now, victim.Stats())
+		}
+		c.acknowledge(1)
+		c.same()
+	})
 }
 
 func TestAddressWithADiskIDSurvivesEncoding(t *testing.T) {

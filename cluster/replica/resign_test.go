@@ -13,8 +13,7 @@ import (
 
 // withLifelike runs a test in virtual time, on three nodes with the real timeouts.
 func withLifelike(t *testing.T, test func(t *testing.T, c *cluster, leader *testNode)) {
-	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // for messages that nobody waits for
+	inVirtualTime(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.lifelike = true
 		for node, s := range c.nodes {
