@@ -271,7 +271,7 @@ func TestLeadershipGoesToTheNamedOrTheMostCurrentVoter(t *testing.T) {
 			term, _ := leader.Leadership()
 			to := c.others(leader)[1].cfg.Node
 			var err error
-			c.await("the named node is heard in time, which it need not be on a busy machine", func() bool {
+			c.await("the new leader has heard from the named node", func() bool {
 				err = leader.TransferLeadership(t.Context(), to)
 				return !errors.Is(err, ErrUnreachable)
 			})

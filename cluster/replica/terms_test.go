@@ -150,6 +150,7 @@ func TestVerifyIgnoresAnswersToEarlierQuestions(t *testing.T) {
 			_, err := leader.Verify()
 			verified <- err
 		}()
+		time.Sleep(time.Millisecond) // the answers must arrive later than Verify began
 		close(release)
 		wantError(t, <-verified, ErrNotLeader)
 	})
