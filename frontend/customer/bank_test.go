@@ -506,13 +506,19 @@ func (v *browser) toConfirm(link string) page {
 // toCode signs in as anna and returns the page of a payment that asks for a code.
 func (v *browser) toCode(link string) page { v.h.t.Helper(); return v.choose(v.signIn(link, "anna")) }
 
+// nameMarks are what stands around the names in sentences.
+var nameMarks = strings.NewReplacer(`<bdi translate="no">`, "", "</bdi>", "", "\u2068", "", "\u2069", "")
+
+// said returns the body with its sentences as a reader sees them.
+func (p page) said() string { return html.UnescapeString(nameMarks.Replace(p.body)) }
+
 // want fails the test unless the page has the status and contains each text.
 func (p page) want(t testing.TB, status int, texts ...string) {
 	t.Helper()
 	if p.status != status {
 		t.Fatalf("%s: status %d, want %d\n%s%s", p.address, p.status, status, p.location, p.body)
 	}
-	said := html.UnescapeString(p.body)
+	said := p.said()
 	for _, text := range texts {
 		if !strings.Contains(said, text) {
 			t.Fatalf("%s does not say %q:\n%s", p.address, text, said)
@@ -524,7 +530,7 @@ func (p page) want(t testing.TB, status int, texts ...string) {
 func (p page) wantNot(t testing.TB, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
-		if strings.Contains(html.UnescapeString(p.body), text) {
+		if strings.Contains(p.said(), text) {
 			t.Fatalf("%s says %q:\n%s", p.address, text, p.body)
 		}
 	}

@@ -69,7 +69,7 @@ func (c *Pages) confirm(q *request) {
 	}
 	view.Accounts[c.lastAccount(q, accounts)].Checked = true
 	if q.linking() {
-		debits := c.text(q, "consent-debits", "Payee", q.payment.CreditorName, "Partner", view.Order.Partner)
+		debits := c.text(q, "consent-debits", "Payee", q.payment.CreditorName, "Partner", partnerName(c.partners, q.payment.Partner))
 		view.Meaning = []string{debits, c.text(q, "consent-no-password"), c.text(q, "consent-revoke")}
 		view.Meaning = append(view.Meaning, c.limitsOnDebits(q, have.Headroom)...)
 	} else if !q.QueryArgs().Has("balances") {

@@ -46,7 +46,7 @@ func TestMyPayments_SayWhatWasChargedWhatWasNotAndWhatIsNotKnown(t *testing.T) {
 		}})
 		list := v.open("/payments")
 		list.want(t, 200, "Shop 店", show(web.English, journal.Money{Minor: 12800, Currency: "CNY"}))
-		if p, _, _ := h.bank.Payment(ids[0]); orderText(&p) == "" || !strings.Contains(list.body, "<bdi>"+html.EscapeString(orderText(&p))+"</bdi>") {
+		if p, _, _ := h.bank.Payment(ids[0]); orderText(&p) == "" || !strings.Contains(list.body, `<bdi translate="no">`+html.EscapeString(orderText(&p))+"</bdi>") {
 			t.Errorf("the list lacks the order's text %q", orderText(&p))
 		}
 		said := list.body
@@ -67,7 +67,7 @@ func TestMyPayments_SayWhatWasChargedWhatWasNotAndWhatIsNotKnown(t *testing.T) {
 			}
 			receipt := v.get(address)
 			receipt.want(t, 200, h.says(page), "Shop 店", "CNY\u00a0128.00", "Everyday "+mask(web.English, account), `href="/payments"`)
-			_, rest, _ := strings.Cut(receipt.body, `<dd class="number">`)
+			_, rest, _ := strings.Cut(receipt.body, `<dd translate="no" class="number">`)
 			reference, _, _ := strings.Cut(rest, "<")
 			if e, _, _ := h.pages.Why(reference); len(reference) != 17 || e.Payment != ids[i].String() || !strings.Contains(list.body, reference) {
 				t.Errorf("the receipt of %s has the reference %q, which leads to %q, or is not in the list", ids[i], reference, e.Payment)

@@ -97,7 +97,7 @@ func (c *Pages) standing(q *request, m *journal.Mandate, now journal.Millis) []w
 	var rows []web.Row
 	add := func(term, text string) { rows = append(rows, web.Row{Term: c.text(q, term), Text: text}) }
 	if partner := c.requestedBy(m.Partner, m.CreditorName); partner != "" {
-		add("partner", partner)
+		add("partner", web.Name(partner))
 	}
 	if m.Agreement != "" {
 		add("terms-agreement", c.text(q, "terms-elsewhere", "Number", m.Agreement))
@@ -184,7 +184,7 @@ func (c *Pages) mandate(q *request) {
 	}
 	q.mandate = &m
 	now := c.Bank.Now()
-	row := web.Mandate{CreditorName: m.CreditorName, Terms: append(c.standing(q, &m, now), web.Row{Term: c.text(q, "terms-number"), Text: id.String()})}
+	row := web.Mandate{CreditorName: m.CreditorName, Terms: append(c.standing(q, &m, now), web.Row{Term: c.text(q, "terms-number"), Text: web.Name(id.String())})}
 	view := web.Mandates{Frame: c.frame(q, "mandate-title"), Intro: c.text(q, "mandate-ended-text"), All: &web.Link{Href: "/mandates", Text: c.text(q, "mandates-all")}}
 	switch m.StatusAt(now) {
 	case journal.MandateInForce, journal.MandateAwaiting: // its activation

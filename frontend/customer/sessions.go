@@ -66,7 +66,7 @@ func (c *Pages) showSession(q *request) {
 		device = "session-known"
 	}
 	view := web.Session{Frame: c.frame(q, "session-title"), Rows: []web.Row{
-		{Term: text("session-name"), Text: s.Name + " (" + s.Username + ")"},
+		{Term: text("session-name"), Text: web.Name(s.Name + " (" + s.Username + ")")},
 		{Term: text("session-since"), Text: c.clock(q, journal.MillisOf(s.SignedIn))},
 		{Term: text("session-until"), Text: text("session-until-text", "Time", c.at(q, journal.MillisOf(s.SignedIn.Add(session.AbsoluteLimit)), "15:04 MST"))},
 		{Term: text("session-device"), Text: text(device)},

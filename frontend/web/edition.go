@@ -94,9 +94,9 @@ func (e *edition) say(key string, args ...string) (string, error) {
 // which takes two allocations.
 type text string
 
-// Render writes the text, escaped.
+// Render writes the text, escaped, and keeps its names from being translated.
 func (t text) Render(_ context.Context, w io.Writer) error {
-	_, err := io.WriteString(w, templ.EscapeString(t))
+	_, err := io.WriteString(w, protectNames(templ.EscapeString(t)))
 	return err
 }
 

@@ -69,7 +69,7 @@ func TestTemplatesUseOnlySentencesThatExistAndNothingInline(t *testing.T) {
 		t.Fatalf("the templates were not found: %v, %v", templates, err)
 	}
 	known := sentencesOf(t, English)
-	used := regexp.MustCompile(`\be\.(fixed|say)\((?:"([a-z-]+)")?`)
+	used := regexp.MustCompile(`\be\.(fixed|say|named)\((?:"([a-z-]+)")?`)
 	inline := regexp.MustCompile(`(?i)<script|<style|\sstyle=|\son[a-z]+=`)
 	unescaped := regexp.MustCompile(`\bmarkup\(|\btempl\.(Raw|Safe|JS)\w*`)
 	swallowed := regexp.MustCompile(`@[^<>{}\n]*\) +[<{]`)
