@@ -63,13 +63,13 @@ func TestDailyLimit_IsRaisedAndRemovedOnlyWithAFactorForThatValue(t *testing.T) 
 		p.want(t, 200, h.says("change-limit", "Limit", "CNY\u00a02,000.00"))
 		p = v.follow(v.submit(p, "message"))
 		text, code := h.phone.last(t)
-		if !strings.Contains(text, "raise your daily limit at Example Bank to CNY\u00a02,000.00") || h.limit() != 10_000 {
+		if !strings.Contains(text, "raise your daily limit at Example Bank to CNY 2,000.00") || h.limit() != 10_000 {
 			t.Fatalf("the message is %q, and the limit %d", text, h.limit())
 		}
 		for range 2 { // a double click
 			v.follow(v.submit(p, "code", "code", code)).want(t, 200, "Your daily limit is now CNY\u00a02,000.00")
 		}
-		if text, _ := h.phone.last(t); !strings.Contains(text, "was raised to CNY\u00a02,000.00") || len(h.phone.got) != 2 {
+		if text, _ := h.phone.last(t); !strings.Contains(text, "was raised to CNY 2,000.00") || len(h.phone.got) != 2 {
 			t.Errorf("%d messages, the last is %q", len(h.phone.got), text)
 		}
 

@@ -117,8 +117,8 @@ func TestConsent_ByMessageShowsTheTermsAndLeadsBack(t *testing.T) {
 			t.Errorf("the result leads to %q, want %q", got, want)
 		}
 		text, _ := h.phone.last(t)
-		what := "link account " + mask(web.English, account) + " through Shop to Shop 店"
-		for _, want := range []string{what, "CNY\u00a0200.00 at a time", "CNY\u00a0500.00 a day"} {
+		what := "link account **** 1234 through Shop to Shop 店"
+		for _, want := range []string{what, "CNY 200.00 at a time", "CNY 500.00 a day"} {
 			if !strings.Contains(text, want) || paying.MatchString(text) {
 				t.Errorf("the message is %q, want %q and no word of paying", text, want)
 			}

@@ -62,9 +62,9 @@ func TestNotifier_ReportsConsentsDebitsAndRevocations(t *testing.T) {
 			}
 		}
 		id, _ := v.links()
-		next("is now linked", "CNY\u00a0500.00 a day")
+		next("is now linked", "CNY 500.00 a day")
 		debit := h.express(id, 12_800, false)
-		next("debited CNY\u00a0128.00", h.pages.clock(&request{}, debit.Granted))
+		next("debited CNY 128.00", h.pages.clock(&request{}, debit.Granted))
 		v.submit(v.open(mandatePath(id)), id.String())
 		next("You have revoked")
 		id, _ = v.links()
@@ -97,8 +97,8 @@ func TestNotifier_ComposesTheMessagesOfEvents(t *testing.T) {
 			}
 		}
 		f(journal.Event{Action: "in-force", Mandate: id}, "in-force-"+id.String(), "is now linked")
-		f(journal.Event{Action: "settled", Payment: debit.ID, Mandate: id}, "debit-"+debit.ID.String(), "debited CNY\u00a0128.00")
-		f(journal.Event{Action: "settled", Payment: refund.ID}, "refund-"+refund.ID.String(), "refunded CNY\u00a028.00")
+		f(journal.Event{Action: "settled", Payment: debit.ID, Mandate: id}, "debit-"+debit.ID.String(), "debited CNY 128.00")
+		f(journal.Event{Action: "settled", Payment: refund.ID}, "refund-"+refund.ID.String(), "refunded CNY 28.00")
 		if _, err := n.Compose(&journal.Event{Action: "settled", Payment: journal.PaymentID{1}}); !errors.Is(err, ErrNoticeGone) {
 			t.Errorf("a payment that is gone: %v", err)
 		}

@@ -16,7 +16,6 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/message"
-	"netbank/frontend/web"
 	"netbank/session"
 	"netbank/session/passkeytest"
 )
@@ -204,7 +203,7 @@ func TestCodeByMessage_NamesPayeeAndAmountAndPays(t *testing.T) {
 		p = v.follow(v.submit(p, "message"))
 		p.want(t, 200, h.says("message-again"))
 		text, code := h.phone.last(t)
-		for _, part := range []string{"CNY\u00a0128.00", "Shop 店", mask(web.English, account), "Example Bank"} {
+		for _, part := range []string{"CNY 128.00", "Shop 店", "**** 1234", "Example Bank"} {
 			if !strings.Contains(text, part) {
 				t.Fatalf("the message %q does not name %q", text, part)
 			}

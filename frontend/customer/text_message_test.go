@@ -81,3 +81,35 @@ func TestNotation_IsThatOfTheLanguage(t *testing.T) {
 		}
 	}
 }
+
+// gsmAlphabet is the basic table of 3GPP TS 23.038, 6.2.1.
+const gsmAlphabet = "@£$¥èéùìòÇ\nØø\rÅåΔ_ΦΓΛΩΠΨΣΘΞÆæßÉ !\"#¤%&'()*+,-./0123456789:;<=>?¡ABCDEFGHIJKLMNOPQRSTUVWXYZÄÖÑÜ§¿abcdefghijklmnopqrstuvwxyzäöñüà"
+
+func TestTextMessage_OurOwnEnglishIsInTheGSMAlphabet(t *testing.T) {
+	var brand web.Brand
+	brand.Hotline, _ = web.ParseHotline("+44\u00a0(0)20 7946–0000")
+	site, err := web.NewBranded(brand)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for currency, number := range map[string]string{"CNY": account, "EUR": "DE89370400440532013000", "JPY": "12", "KWD": "12345"} {
+		m := &journal.Mandate{CreditorName: "Demo Shop", Currency: currency, Terms: journal.Terms{DebitMax: 100_000}}
+		amount := amountOf(web.English, m, 123_456_789)
+		args := append(termsInShort(web.English, m, partnerName(nil, 7), number), "Code", "482913", "Amount", amount, "Name", "My phone",
+			"Limit", amount, "Currency", currency, "Time", showTime(web.English, time.Now(), clockLayout))
+		for _, template := range site.Templates(web.English, "Example Bank") {
+			sent := textMessage(site, web.English, "Example Bank", "text-"+strings.TrimSuffix(template.Name, ".en"), args)
+			body, _ := json.Marshal(sent) // with the parameters
+			if rest := strings.Trim(sent.Text, gsmAlphabet) + strings.Trim(string(body), gsmAlphabet+`{}\`); rest != "" {
+				t.Errorf("%s has other characters: %q", template.Name, rest)
+			}
+			if template.Name == "payment.en" && len(sent.Text) > 2*153 {
+				t.Errorf("more than two parts: %s", sent.Text)
+			}
+		}
+	}
+	const payee = "Tea\u00a0•\u00a0茶"
+	if sent := textMessage(site, web.English, "Example Bank", "text-payment", []string{"Payee", payee}); !strings.Contains(sent.Text, payee) {
+		t.Errorf("the payee's name was changed: %s", sent.Text)
+	}
+}

@@ -203,8 +203,10 @@ func (v *visitor) reads(text string) {
 	v.until("the page says "+text, func() bool { return strings.Contains(v.text(), text) || strings.Contains(withCode(v.text()), text) })
 }
 
-// withCode writes yuan as English texts do, so that a story can name an amount for both languages.
-func withCode(text string) string { return strings.ReplaceAll(text, "¥", "CNY\u00a0") }
+// withCode writes yuan as English pages do, so that a story can name an amount for both languages, and for text messages.
+func withCode(text string) string {
+	return strings.NewReplacer("¥", "CNY\u00a0", "CNY ", "CNY\u00a0").Replace(text)
+}
 
 func (v *visitor) until(what string, so func() bool) {
 	v.t.Helper()
