@@ -54,3 +54,42 @@ func TestBrand_IsOnThePagesAndInTheMessages(t *testing.T) {
 		has(pages.composeMessage(web.English, "text-added").Text, "at Example Bank", "call us on 010-95588 at once")
 	})
 }
+
+func TestBanksWords_AreTextOnTheirOwnPagesInTheReadersLanguage(t *testing.T) {
+	withMandates(t, func(t *testing.T, h *fixture, v *browser) {
+		words := func(tag string) web.Words {
+			return web.Words{
+				Footer:    []web.Link{{Href: "https://bank.example/terms?a=1&b=2", Text: "<Terms> " + tag}},
+				Agreement: web.Link{Href: "https://bank.example/agreement", Text: "<Agreement> " + tag},
+				Waiting:   "<Waiting> " + tag,
+			}
+		}
+		var err error
+		if h.pages.site, err = web.NewBranded(web.Brand{Words: map[web.Locale]web.Words{web.English: words("en"), web.Chinese: words("zh-CN")}}); err != nil {
+			t.Fatal(err)
+		}
+		f := func(address, shown string) {
+			t.Helper()
+			for _, tag := range []string{"zh-CN", "en"} {
+				p := v.open(with(address, "lang", tag))
+				p.want(t, 200, `href="https://bank.example/terms?a=1&b=2"`)
+				for _, part := range []string{"Terms", "Agreement", "Waiting"} {
+					if strings.Contains(p.body, "&lt;"+part+"&gt; "+tag) != strings.Contains(shown, part) {
+						t.Errorf("%s should show only %s:\n%s", p.address, shown, p.body)
+					}
+				}
+			}
+		}
+		mandate, _ := v.links()
+		f(mandatePath(mandate), "Terms Agreement")
+		_, link := h.mandate()
+		f(link, "Terms Agreement")
+		_, link = h.pay()
+		f(link, "Terms")
+		h.pages.Line = true
+		h.close(true)
+		clear(v.cookies)
+		_, link = h.pay()
+		f(link, "Terms Waiting")
+	})
+}

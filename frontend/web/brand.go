@@ -18,6 +18,14 @@ type Brand struct {
 	Logo        Logo
 	Legal       Legal
 	Signature   Signature
+	Words       map[Locale]Words
+}
+
+// Words is what a bank adds to the pages of one language, as plain text. Each part may be empty.
+type Words struct {
+	Footer    []Link
+	Agreement Link   // on the pages on which a mandate is given and shown
+	Waiting   string // on the waiting pages
 }
 
 // Name returns the bank's name in a language. name is for all languages that have none of their own.

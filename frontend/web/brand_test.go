@@ -7,6 +7,7 @@ import (
 	"image/jpeg"
 	"image/png"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -27,7 +28,7 @@ func TestEveryColourCanBeReadInLightAndDark(t *testing.T) {
 				v[m[1]] = parsed.rgb
 			}
 			for _, pair := range [][2]string{
-				{"brand", "sheet"}, {"brand", "ground"}, {"brand", "wait-ground"}, {"on-brand", "brand"}, {"on-brand", "brand-strong"}, {"soft", "reserved"}, {"ink", "reserved"},
+				{"brand", "sheet"}, {"brand", "reserved"}, {"brand", "ground"}, {"brand", "wait-ground"}, {"on-brand", "brand"}, {"on-brand", "brand-strong"}, {"soft", "reserved"}, {"ink", "reserved"},
 			} {
 				if got := contrast(v[pair[0]], v[pair[1]]); got < 4.5 {
 					t.Errorf("%v: %s on %s has a contrast of %.2f", c.rgb, pair[0], pair[1], got)
@@ -98,4 +99,26 @@ func FuzzReadLogo(f *testing.F) {
 			t.Errorf("%q, %v", logo.name, err)
 		}
 	})
+}
+
+func TestNoticesKeepTheirColoursWhateverTheBrand(t *testing.T) {
+	style, err := files.ReadFile("static/style.css")
+	if err != nil {
+		t.Fatal(err)
+	}
+	notices := regexp.MustCompile(`(?m)^(\.(reserved|offer|alert|done|advice|paused|ending|state\.\w+ svg|account:has\(:checked\))|:focus-visible) \{.*`)
+	used := regexp.MustCompile(`--[a-z-]+`).FindAll(bytes.Join(notices.FindAll(style, -1), nil), -1)
+	if len(used) == 0 {
+		t.Fatal("the style sheet has no notices")
+	}
+	for _, brand := range []string{"#c7000b", "#f08300", "#008c4a"} {
+		colour, _ := ParseColour(brand)
+		painted, _ := colour.paint(style, nil)
+		for _, token := range used {
+			values := regexp.MustCompile(string(token) + `: [^;]+`) // in light and in dark
+			if got := values.FindAllString(string(painted), -1); !slices.Equal(got, values.FindAllString(string(style), -1)) {
+				t.Errorf("with %s, a notice has %s", brand, got)
+			}
+		}
+	}
 }

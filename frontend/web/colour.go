@@ -77,13 +77,13 @@ func (c rgb) readableOn(grounds []rgb, ink rgb) rgb {
 }
 
 var (
-	groundToken = regexp.MustCompile(`--(?:sheet|[a-z-]*ground): (#[0-9a-f]{6})`)
-	brandToken  = regexp.MustCompile(`--(brand|brand-strong|on-brand|reserved): #[0-9a-f]{6}`)
+	groundToken = regexp.MustCompile(`--(?:sheet|reserved|[a-z-]*ground): (#[0-9a-f]{6})`)
+	brandToken  = regexp.MustCompile(`--(brand|brand-strong|on-brand): #[0-9a-f]{6}`)
 	iconGround  = regexp.MustCompile(`fill="#[0-9a-f]{6}"`)
 )
 
 // paint returns the style sheet and the icon in this colour. Links and buttons get its nearest shade that can be read, one
-// for the light scheme and one for the dark. A stripe at the top of the page has the colour itself.
+// for the light scheme and one for the dark. A stripe at the top of the page has the colour itself. Notices keep theirs.
 func (c Colour) paint(style, icon []byte) (paintedStyle, paintedIcon []byte) {
 	if !c.chosen {
 		return style, icon
@@ -96,17 +96,13 @@ func (c Colour) paint(style, icon []byte) (paintedStyle, paintedIcon []byte) {
 }
 
 func (c Colour) paintScheme(style []byte, ink, paper rgb) (painted []byte, brand rgb) {
-	reserved := c.rgb.mixed(paper, 92)
-	if paper == black {
-		reserved = c.rgb.mixed(rgb{0x17, 0x21, 0x29}, 88) // near the sheet's colour, which is not black
-	}
-	grounds := []rgb{reserved}
+	var grounds []rgb
 	for _, token := range groundToken.FindAllSubmatch(style, -1) {
 		ground, _ := ParseColour(string(token[1]))
 		grounds = append(grounds, ground.rgb)
 	}
 	brand = c.rgb.readableOn(grounds, ink)
-	tokens := map[string]rgb{"brand": brand, "brand-strong": brand.mixed(ink, 25), "on-brand": paper, "reserved": reserved}
+	tokens := map[string]rgb{"brand": brand, "brand-strong": brand.mixed(ink, 25), "on-brand": paper}
 	return brandToken.ReplaceAllFunc(style, func(token []byte) []byte {
 		name := string(brandToken.FindSubmatch(token)[1])
 		return fmt.Appendf(nil, "--%s: %s", name, tokens[name])

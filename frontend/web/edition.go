@@ -20,6 +20,7 @@ type edition struct {
 	icon      string            // address of the icon
 	logo      string            // address of the bank's logo; empty if it has none
 	legal     Legal
+	words     Words
 }
 
 // newEdition reads the sentences of a language. assets maps the names of static files to their addresses.
@@ -40,6 +41,7 @@ func newEdition(locale Locale, assets map[string]string, brand *Brand) (*edition
 	}
 	e := &edition{sentences: make(map[string]sentence, len(all)), written: make(map[string]markup, len(all)), script: assets["passkey.js"]}
 	e.icon, e.logo, e.legal = assets["icon.svg"], assets[brand.Logo.name], brand.Legal
+	e.words = brand.Words[locale]
 	brand.Signature.place(all)
 	if brand.Hotline.shown != "" {
 		brand.Hotline.insert(all)

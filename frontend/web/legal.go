@@ -18,10 +18,18 @@ const icpRegister = "https://beian.miit.gov.cn/"
 // icpForm matches the numbers of filings (备) and of licences (证), with the province in front.
 var icpForm = regexp.MustCompile(`^\p{Han}(ICP[备证]|B[12]-)[0-9A-Z-]{4,16}号?(-[0-9]{1,4}[A-Z]?)?$`)
 
+// CheckAddress returns an error unless the pages may link to an address that the bank has given.
+func CheckAddress(address string) error {
+	if u, err := url.Parse(address); err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil || len(address) > 500 {
+		return fmt.Errorf("%.80q is not an https address of at most 500 bytes; write one such as https://www.bank.example/legal", address)
+	}
+	return nil
+}
+
 // SetPrivacy sets the address of the bank's privacy policy.
 func (l *Legal) SetPrivacy(address string) error {
-	if u, err := url.Parse(address); address != "" && (err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil || len(address) > 500) {
-		return fmt.Errorf("%.80q is not an https address of at most 500 bytes; write one such as https://www.bank.example/privacy", address)
+	if err := CheckAddress(address); address != "" && err != nil {
+		return err
 	}
 	l.privacy = address
 	return nil

@@ -114,7 +114,13 @@ func (k *checker) failed(err error) bool {
 }
 
 func (k *checker) checkBrand() {
-	if _, err := k.config.Brand(); !k.failed(err) && k.config.BankLogo != "" {
+	if _, err := k.config.Brand(); k.failed(err) {
+		return
+	}
+	if k.config.BankWords != "" {
+		k.add(SeverityOK, "--bank-words: %s can be shown", k.config.BankWords)
+	}
+	if k.config.BankLogo != "" {
 		k.add(SeverityOK, "--bank-logo: %s can be shown", k.config.BankLogo)
 	}
 }

@@ -180,3 +180,14 @@ func TestConfigCheckTellsTheRunningNodeFromOthers(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestConfigCheckReadsTheBanksWords(t *testing.T) {
+	n, _ := newNodeFiles(t)
+	n.check("bank-words: words.yaml", "error.*bank-words.*no such file")
+	n.write("words.yaml", "en: {waiting: Hello}\nzh-CN: {waiting: <b>您好</b>}\n", 0o644)
+	n.check("bank-words: words.yaml", "error.*bank-words.*words.yaml, line 2: waiting contains the markup")
+	n.write("words.yaml", "en: {waiting: Hello}\nzh-CN: {waiting: 您好}\n", 0o644)
+	if out := n.check("bank-words: words.yaml"); !strings.Contains(out, "words.yaml can be shown") {
+		t.Error(out)
+	}
+}

@@ -1,4 +1,5 @@
-// Package configfile reads a node's configuration file: flat YAML whose keys are the names of the flags.
+// Package configfile reads a node's configuration file: flat YAML whose keys are the names of the flags. It also reads the
+// file of the bank's own words, which follows the same rules of form.
 package configfile
 
 import (
@@ -86,35 +87,46 @@ func (f *File) Load(ctx *kong.Context) (mistakes []error, err error) {
 	return mistakes, nil
 }
 
-func (f *File) read() (mistakes []error, err error) {
-	in, err := os.Open(f.path)
+// readYAML returns the keys at the top of a file in any encoding, and the mistakes in its form.
+func readYAML(path string) (entries []yamlfile.Node, mistakes []error, err error) {
+	in, err := os.Open(path)
 	if err != nil {
-		return nil, fmt.Errorf("--config: %w", err)
+		return nil, nil, err
 	}
 	defer in.Close()
 	text, err := io.ReadAll(io.LimitReader(in, BytesMax+1))
 	if err != nil {
-		return nil, fmt.Errorf("--config: %w", err)
+		return nil, nil, err
 	}
 	if len(text) > BytesMax {
-		return nil, fmt.Errorf("%s has more than %d bytes; check that it is the configuration file", f.path, BytesMax)
+		return nil, nil, fmt.Errorf("%s has more than %d bytes; check that it is the right file", path, BytesMax)
 	}
 	text, err = record.Text(bytes.NewReader(text), 2*BytesMax) // UTF-8 may be longer
 	if at := new(record.LineError); errors.As(err, &at) {
-		return nil, f.at(at.Line, at.Err)
+		return nil, nil, atLine(path, at.Line, at.Err)
 	} else if err != nil {
-		return nil, f.at(1, err)
+		return nil, nil, atLine(path, 1, err)
 	}
 	entries, wrong := yamlfile.Parse(text)
 	for _, m := range wrong {
-		mistakes = append(mistakes, f.at(m.Line, errors.New(m.Problem)))
+		mistakes = append(mistakes, atLine(path, m.Line, errors.New(m.Problem)))
+	}
+	return entries, mistakes, nil
+}
+
+func (f *File) read() ([]error, error) {
+	entries, mistakes, err := readYAML(f.path)
+	if _, unreadable := errors.AsType[*os.PathError](err); unreadable {
+		return nil, fmt.Errorf("--config: %w", err)
+	} else if err != nil {
+		return nil, err
 	}
 	if entries == nil {
 		return nil, errors.Join(mistakes...)
 	}
 	for _, e := range entries {
 		if err := f.set(e); err != nil {
-			mistakes = append(mistakes, f.at(e.Line, err))
+			mistakes = append(mistakes, atLine(f.path, e.Line, err))
 		}
 	}
 	return mistakes, nil
@@ -140,7 +152,9 @@ func (f *File) set(e yamlfile.Node) error {
 	return nil
 }
 
-func (f *File) at(line int, err error) error { return fmt.Errorf("%s, line %d: %w", f.path, line, err) }
+func atLine(path string, line int, err error) error {
+	return fmt.Errorf("%s, line %d: %w", path, line, err)
+}
 
 // mention matches a flag in a message, or a quotation, in which flags stay flags.
 var mention = regexp.MustCompile("`[^`]*`|'netbank [^']*'|\"[^\"]*\"|--[a-z][a-z0-9-]*[a-z0-9]")
@@ -173,7 +187,7 @@ func (f *File) Explain(err error) error {
 	for i := range lines {
 		text := strings.TrimPrefix(lines[i], "bank: ")
 		if rewritten, line := f.inKeys(text); line > 0 {
-			lines[i] = f.at(line, errors.New(rewritten)).Error()
+			lines[i] = atLine(f.path, line, errors.New(rewritten)).Error()
 		} else if rewritten != text {
 			lines[i] = f.path + ": " + rewritten
 		}

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"netbank/frontend/web"
+	"netbank/internal/configfile"
 )
 
 // BankNameMax is the length of the bank's name, in characters. It is part of every message.
@@ -23,10 +24,11 @@ type Branding struct {
 
 	BankPrivacyURL   string `name:"bank-privacy-url" help:"Address of the privacy policy, linked at the foot of the customer pages." placeholder:"URL"`
 	BankICP          string `name:"bank-icp" help:"Number of the site's ICP filing, such as 京ICP备12345678号-1. It stands at the foot of the customer pages, and links to the ministry's register." placeholder:"NUMBER"`
+	BankWords        string `help:"File (YAML) with the bank's own words in both languages: links at the foot of the customer pages, a link to the agreement on mandates, and a sentence on the waiting page." type:"path"`
 	MessageSignature string `help:"Where 【the bank's name】 stands in Chinese text messages: front, end, or none if the provider adds it. Default: end." placeholder:"PLACE"`
 }
 
-// Brand reads the logo, and returns all that is wrong with the bank's names and Branding.
+// Brand reads the logo and the words, and returns all that is wrong with the bank's names and Branding.
 func (c *Config) Brand() (b web.Brand, err error) {
 	var wrong []error
 	refuse := func(flag string, err error) { wrong = append(wrong, FlagError(flag, err)) }
@@ -41,6 +43,8 @@ func (c *Config) Brand() (b web.Brand, err error) {
 	refuse("--bank-hotline", err)
 	refuse("--bank-privacy-url", b.Legal.SetPrivacy(c.BankPrivacyURL))
 	refuse("--bank-icp", b.Legal.SetICP(c.BankICP))
+	b.Words, err = configfile.ReadWords(c.BankWords)
+	refuse("--bank-words", err)
 	switch b.Signature = web.Signature(c.MessageSignature); b.Signature {
 	case "", web.SignatureFront, web.SignatureEnd, web.SignatureNone:
 	default:

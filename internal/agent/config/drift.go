@@ -23,7 +23,7 @@ func (c *Config) SettingChecksums() map[string]uint32 {
 	for flag, value := range map[string]any{
 		"--bank-name": c.BankName, "--customer-url": c.CustomerURL, "--no-line": c.NoLine,
 		"--bank-name-zh": c.BankNameZH, "--bank-logo": c.BankLogo != "", "--bank-colour": c.BankColour, "--bank-hotline": c.BankHotline,
-		"--bank-privacy-url": c.BankPrivacyURL, "--bank-icp": c.BankICP, "--message-signature": c.MessageSignature,
+		"--bank-privacy-url": c.BankPrivacyURL, "--bank-icp": c.BankICP, "--bank-words": c.BankWords != "", "--message-signature": c.MessageSignature,
 		"--planned-outages": c.PlannedOutages != "", "--breached-file": c.BreachedFile != "", "--breached-range": c.BreachedRange,
 		"--core-acquirer": c.CoreAcquirer, "--core-terminal": c.CoreTerminal, "--core-acceptor": c.CoreAcceptor, coreTimeoutKey: c.CoreLimit,
 		"--core-dialect": c.dialectChecksum(), "--core-url": c.CoreURL != "", "--core-refunds": c.refundSettings(),
