@@ -193,7 +193,7 @@ func (w Browser) WaitInPage(link string, ticket *string) load.Verdict {
 	if err != nil {
 		return failed(load.Reason(err))
 	}
-	if fresh, ok := r.Cookie(passCookie); ok {
+	if fresh, ok := passOf(r); ok {
 		*ticket = string(fresh)
 	}
 	if waits := r.Status == 200 && len(r.Header("Refresh")) > 0; !waits && string(r.Header("Location")) != link {
@@ -219,4 +219,12 @@ func (w Browser) Wait(link string) load.Verdict {
 	default:
 		return failed("state " + state)
 	}
+}
+
+// passOf returns the pass or ticket that an answer sets. Every bank takes it back under the name without a prefix.
+func passOf(r *load.Response) ([]byte, bool) {
+	if pass, ok := r.Cookie("__Secure-" + passCookie); ok {
+		return pass, true
+	}
+	return r.Cookie(passCookie)
 }

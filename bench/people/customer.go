@@ -277,7 +277,7 @@ func (c *customer) roundTrip(again bool, within time.Duration, build func([]byte
 	if fresh, ok := r.Cookie(c.device); ok {
 		c.who.cookies.device = string(fresh)
 	}
-	if fresh, ok := r.Cookie(passCookie); ok {
+	if fresh, ok := passOf(r); ok {
 		c.who.cookies.pass = string(fresh)
 	}
 	read(r)

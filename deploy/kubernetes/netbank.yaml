@@ -7,6 +7,8 @@ core-pin: /core/core.pem
 core-seats-auto: true
 # After a restore, take no new payment before the bank is reconciled: it may have been paid already.
 hold-payments: true
+# Gives every cookie the prefix __Host- or __Secure-. Turn it on in a new bank, or once no pod runs 0.4.0 or older.
+# prefix-cookies: true
 # Without a gateway that sends codes to customers' phones, remove both lines.
 message-gateway: https://sms.bank.example/v1/messages
 message-gateway-token-file: /gateway/token

@@ -1,7 +1,7 @@
 // Package customer contains the pages that a bank's customer sees on the way from the shop and back: sign in, check and
 // confirm the payment, enter a one-time code, see the outcome, return to the merchant.
 //
-//	GET  /pay/{id}?s=…           the partner's link; leads to the step that is due
+//	GET  /pay/{id}?s=…           the partner's link; leads to the step that is due. A POST to it leads to this GET
 //	POST /pay/{id}/sign-in       user name and password
 //	GET  /pay/{id}/qr            the link as a QR code, for a phone to pay
 //	GET  /pay/{id}/return        leads the computer to the merchant when the phone has paid

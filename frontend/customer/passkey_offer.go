@@ -78,12 +78,12 @@ func (c *Pages) rememberPaid(q *request, id journal.PaymentID) {
 	if q.QueryArgs().Has(scanParameter) {
 		value += paidByScan
 	}
-	c.setCookieFor(q.RequestCtx, enrolmentPath, paidCookie, value, session.AbsoluteLimit)
+	c.setCookieFor(q, enrolmentPath, paidCookie, value, session.AbsoluteLimit)
 }
 
 // paid returns the payment of paidCookie, if it is the customer's own.
 func (c *Pages) paid(q *request) (p journal.Payment, scanned, ok bool) {
-	cookie, scanned := strings.CutSuffix(string(q.Request.Header.Cookie(paidCookie)), paidByScan)
+	cookie, scanned := strings.CutSuffix(string(q.cookie(paidCookie)), paidByScan)
 	if cookie == "" || q.session == nil || !strings.HasPrefix(string(q.Path()), enrolmentPath) {
 		return p, false, false
 	}
@@ -112,6 +112,6 @@ func (c *Pages) redirectChanged(q *request, change *session.Change) {
 	if scanned {
 		receipt = with(receipt, scanParameter, "1")
 	}
-	c.setCookieFor(q.RequestCtx, enrolmentPath, paidCookie, "", -time.Second)
+	c.setCookieFor(q, enrolmentPath, paidCookie, "", -time.Second)
 	c.redirect(q, with(receipt, "done", "added"))
 }

@@ -30,7 +30,7 @@ func (q *request) way() string {
 	if chosen := q.QueryArgs().Peek("way"); len(chosen) > 0 {
 		return string(chosen)
 	}
-	return string(q.Request.Header.Cookie(wayCookie))
+	return string(q.cookie(wayCookie))
 }
 
 func (q *request) prefersPassword() bool { return q.way() == wayPassword }
@@ -39,9 +39,9 @@ func (q *request) prefersPassword() bool { return q.way() == wayPassword }
 func (c *Pages) rememberWay(q *request) {
 	switch {
 	case q.prefersPassword():
-		c.setCookieFor(q.RequestCtx, q.place, wayCookie, wayPassword, 0)
-	case len(q.Request.Header.Cookie(wayCookie)) > 0:
-		c.setCookieFor(q.RequestCtx, q.place, wayCookie, "", -time.Second)
+		c.setCookieFor(q, q.place, wayCookie, wayPassword, 0)
+	case len(q.cookie(wayCookie)) > 0:
+		c.setCookieFor(q, q.place, wayCookie, "", -time.Second)
 	}
 }
 

@@ -94,13 +94,13 @@ func (c *Pages) countLateRefusal(x *cluster.Confirmation, refusal *cluster.Refus
 
 // redirectToQueue answers a confirmation that goes on without its request.
 func (c *Pages) redirectToQueue(q *request, proof *journal.Proof) {
-	c.setCookieFor(q.RequestCtx, q.place, factorCookie, c.Sessions.SealFactor(q.session, q.payment.ID, proof.Credential), session.IdleLimit)
+	c.setCookieFor(q, q.place, factorCookie, c.Sessions.SealFactor(q.session, q.payment.ID, proof.Credential), session.IdleLimit)
 	c.redirectOutcomeUnknown(q)
 }
 
 // rememberQueued remembers the browser whose factor has authorised the payment after its request.
 func (c *Pages) rememberQueued(q *request) {
-	p, token := &q.payment, q.Request.Header.Cookie(factorCookie)
+	p, token := &q.payment, q.cookie(factorCookie)
 	if len(token) == 0 || q.session == nil || p.Granted == 0 || p.Customer != q.session.Customer || p.SessionEpoch != q.session.Epoch {
 		return
 	}
@@ -113,7 +113,7 @@ func (c *Pages) rememberQueued(q *request) {
 		c.rememberPasskey(q, passkey, p.DebtorAccount)
 		q.byPasskey = true
 	}
-	c.setCookieFor(q.RequestCtx, q.place, factorCookie, "", -time.Second)
+	c.setCookieFor(q, q.place, factorCookie, "", -time.Second)
 }
 
 // isQueued reports whether a confirmation of the payment waits. Every confirmation begins with an attempt that names its

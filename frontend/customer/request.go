@@ -20,6 +20,7 @@ import (
 type request struct {
 	*fasthttp.RequestCtx
 	locale        web.Locale
+	secure        bool // as in Pages
 	payment       journal.Payment
 	linked        journal.PaymentID // that a genuine link names, whether it was found or not
 	denial        journal.PaymentID // of the new passkey that the page is about
@@ -84,6 +85,7 @@ const preferenceKept = 365 * 24 * time.Hour
 func (c *Pages) newRequest(ctx *fasthttp.RequestCtx) *request {
 	q := requests.Get().(*request)
 	q.RequestCtx = ctx
+	q.secure = c.secure
 	if chosen := ctx.QueryArgs().Peek("lang"); c.site.Known(chosen) {
 		q.locale = c.site.Match(chosen, nil)
 		c.setCookie(ctx, c.languageCookie, string(q.locale), preferenceKept)
@@ -322,11 +324,11 @@ func (q *request) same() string {
 
 // setCookie sets a cookie for the whole site. An age of 0 means until the browser is closed.
 func (c *Pages) setCookie(ctx *fasthttp.RequestCtx, name, value string, age time.Duration) {
-	c.setCookieFor(ctx, "/", name, value, age)
+	c.writeCookie(ctx, "/", name, value, age)
 }
 
-// setCookieFor sets a cookie for the pages below a path.
-func (c *Pages) setCookieFor(ctx *fasthttp.RequestCtx, path, name, value string, age time.Duration) {
+// writeCookie sets a cookie for the pages below a path.
+func (c *Pages) writeCookie(ctx *fasthttp.RequestCtx, path, name, value string, age time.Duration) {
 	k := fasthttp.AcquireCookie()
 	defer fasthttp.ReleaseCookie(k)
 	k.SetKey(name)

@@ -66,7 +66,7 @@ func (c *Pages) qrCode(q *request) {
 	value := "1"
 	q.payment.ID = id
 	if pass, ok := c.pass(q); ok && pass.In {
-		value = string(q.Request.Header.Cookie(passCookie))
+		value = string(q.cookie(passCookie))
 	}
 	image, err := qrSVG(with(c.origin+"/pay/"+id.String()+"?s="+url.QueryEscape(string(mac)), scanParameter, value))
 	if err != nil {
@@ -116,8 +116,8 @@ func (c *Pages) adoptPass(q *request) {
 	}
 	token := q.QueryArgs().Peek(scanParameter)
 	if pass, ok := c.openPass(q, token); ok && pass.In {
-		q.Request.Header.SetCookieBytesKV([]byte(passCookie), token) // for the rest of this request
-		c.setCookieFor(q.RequestCtx, q.place, passCookie, string(token), PassIdle)
+		c.setCookieFor(q, q.place, passCookie, string(token), PassIdle)
+		q.Request.Header.SetCookie(q.cookieNameFor(passCookie), string(token)) // for the rest of this request
 	}
 }
 

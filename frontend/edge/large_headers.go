@@ -28,7 +28,7 @@ const (
 func (l Limits) sharesBuffers() bool { return l.HeaderBytes > idleBufferMax }
 
 // readAhead holds the first bytes of a connection's latest request. A server that shares its buffers waits for a single byte,
-// which would cost a system call of its own. And it forgets the address of a request whose header is too large, although
+// which would cost a system call of its own. And it forgets the address of a request that is too large, although
 // the answer needs it to lead back. Only the server's worker uses a readAhead.
 type readAhead struct {
 	start []byte // without capacity: nothing is read ahead

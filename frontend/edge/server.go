@@ -197,7 +197,8 @@ func fields(r *fasthttp.Request) int {
 // unreadable answers a request that the server could not read.
 func (g *middleware) unreadable(ctx *fasthttp.RequestCtx, err error) {
 	status := StatusOf(err)
-	if c, ok := ctx.Conn().(accepted); ok && status == fasthttp.StatusRequestHeaderFieldsTooLarge {
+	tooLarge := status == fasthttp.StatusRequestHeaderFieldsTooLarge || status == fasthttp.StatusRequestEntityTooLarge
+	if c, ok := ctx.Conn().(accepted); ok && tooLarge {
 		c.accepted().ahead.restore(&ctx.Request)
 		c.accepted().unread.Store(true)
 	}

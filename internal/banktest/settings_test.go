@@ -19,7 +19,7 @@ var leftOut = map[string][]string{
 	"workers need a cluster":                         {"join-by-key", "scale", "scale-dir", "scale-port"},
 	"there is no balancer":                           {"proxy-from"},
 	"no other cluster uses the core":                 {"reference-range"},
-	"only partners use TLS":                          {"core-pin", "customer-cert", "customer-key", "operator-cert", "operator-key", "operator-ca"},
+	"only partners use TLS":                          {"core-pin", "customer-cert", "customer-key", "prefix-cookies", "operator-cert", "operator-key", "operator-ca"},
 }
 
 // setting matches a key and its value in any branch of a template.

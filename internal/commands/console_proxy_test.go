@@ -24,7 +24,7 @@ func proxyTo(t *testing.T, nodes ...string) func(method, path string, status int
 	return func(method, path string, status int, text string) {
 		t.Helper()
 		w, r := httptest.NewRecorder(), httptest.NewRequest(method, path, nil)
-		r.Header = http.Header{"Authorization": {"Bearer other"}, "Cookie": {"netbank-loopback=x; netbank-console=y; netbank-console-language=en"}}
+		r.Header = http.Header{"User-Agent": {"Firefox"}, "Authorization": {"Bearer other"}, "Cookie": {"netbank-loopback=x; netbank-console=y; netbank-console-language=en"}}
 		if proxy.ServeHTTP(w, r); w.Code != status || !strings.Contains(w.Body.String(), text) {
 			t.Errorf("%s %s: %d %s\nwant %d %s", method, path, w.Code, w.Body, status, text)
 		}
@@ -33,6 +33,9 @@ func proxyTo(t *testing.T, nodes ...string) func(method, path string, status int
 
 func TestConsole_OnlyPagesAreAskedForAndOnlyAsTheOperator(t *testing.T) {
 	f := proxyTo(t, serving(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.UserAgent() != "" {
+			t.Errorf("the node takes %q for a browser, and prefixes the cookie of the language", r.UserAgent())
+		}
 		fmt.Fprintln(w, r.URL, r.Header["Authorization"], r.Header["Cookie"], r.Host)
 	}))
 	f("GET", "/events?q=a", 200, "/events?q=a [Bearer "+secret+"] [netbank-console-language=en] 127.0.0.1:")

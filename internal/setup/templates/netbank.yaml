@@ -12,6 +12,8 @@ peer-advertise: {{printf "%q" .Node.Peer.String}}
 # All that follows is the same on every node.
 bank-name: {{printf "%q" .BankName}}
 customer-url: {{printf "%q" .URL.String}}
+# Over HTTPS, every cookie has the prefix __Host- or __Secure-.
+prefix-cookies: true
 {{- with .Given "message-"}}{{.}}{{else}}
 # Without a gateway for text messages, customers need an authenticator or a passkey.
 # message-gateway: https://sms.bank.example/v1/messages

@@ -29,6 +29,14 @@ var languages = []struct{ tag, name string }{{chinese, "中文"}, {english, "Eng
 
 const languageCookie = "netbank-console-language"
 
+// languageCookieName has a prefix if the browser uses HTTPS. Behind `netbank console`, which sends no User-Agent, it does not.
+func languageCookieName(r *http.Request) string {
+	if r.TLS != nil && r.UserAgent() != "" {
+		return "__Host-" + languageCookie
+	}
+	return languageCookie
+}
+
 // acceptLanguageBytesMax is the longest Accept-Language header that is read.
 const acceptLanguageBytesMax = 256
 
@@ -44,8 +52,10 @@ type locale struct {
 func (p *Console) locale(r *http.Request) locale {
 	l := locale{language: english, zone: cmp.Or(p.Location, time.UTC)}
 	chosen := r.URL.Query().Get("lang")
-	if c, err := r.Cookie(languageCookie); err == nil && !isLanguage(chosen) {
-		chosen = c.Value
+	for _, name := range []string{languageCookieName(r), languageCookie} {
+		if c, err := r.Cookie(name); err == nil && !isLanguage(chosen) {
+			chosen = c.Value
+		}
 	}
 	if accepted := r.Header.Get("Accept-Language"); isLanguage(chosen) {
 		l.language = chosen
@@ -62,7 +72,7 @@ func isLanguage(tag string) bool { return tag == english || tag == chinese }
 func rememberLanguage(w http.ResponseWriter, r *http.Request) {
 	if chosen := r.URL.Query().Get("lang"); isLanguage(chosen) {
 		const year = 365 * 24 * 3600
-		http.SetCookie(w, &http.Cookie{Name: languageCookie, Value: chosen, Path: "/", MaxAge: year, HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteLaxMode})
+		http.SetCookie(w, &http.Cookie{Name: languageCookieName(r), Value: chosen, Path: "/", MaxAge: year, HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteLaxMode})
 	}
 }
 
