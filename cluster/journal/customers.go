@@ -205,6 +205,9 @@ func (m *Machine) factorPassed(c *command.FactorPassed, out *Result) {
 	} else {
 		m.clearCodes(r, c.Factor)
 	}
+	if c.Factor == command.Factor_FACTOR_MESSAGE && len(c.Subject) == len(Subject{}) {
+		m.codePassed(r.id, Subject(c.Subject))
+	}
 	if p := m.tried(c.Subject); p != nil && p.executor() == (Executor{NodeID(c.Node), c.Incarnation}) {
 		p.setExecutor(Executor{})
 	}
@@ -609,11 +612,10 @@ func (m *Machine) customer(id CustomerID) (c Customer, ok bool) {
 	var err error
 	if c, ok = m.record(id); ok {
 		whole := true
-		_, err = m.store.Get(appendFactorsKey(nil, id), func(value []byte) {
-			var f factors
-			f, whole = readFactors(value)
-			c.Passkeys = f.passkeys
-		})
+		var f factors
+		_, err = m.store.Get(appendFactorsKey(nil, id), func(value []byte) { f, whole = readFactors(value) })
+		c.Passkeys = f.passkeys
+		c.Codes = m.codesOf(id, &f)
 		if err == nil && !whole {
 			err = errFactors
 		}

@@ -45,7 +45,7 @@ type Passkey struct {
 type factors struct {
 	sent     sentCode // the last one; those for other subjects are in otherCodes
 	since    Millis   // start of the hour that hourly counts
-	hourly   uint64   // codes sent in that hour
+	hourly   uint64   // messages sent in that hour, without those whose code was right
 	passkeys []Passkey
 
 	challengesFrom Millis // no challenge that was made earlier signs in; see signInByPasskey
@@ -115,7 +115,7 @@ func (m *Machine) provesAt(slot uint32, subject Subject, p *Proof, at Millis) Ve
 	}
 	f := m.factorsOf(access.id)
 	if p.Factor == command.Factor_FACTOR_MESSAGE {
-		if s := m.codeFor(access.id, subject, &f); s.number != p.Step || at >= s.at+CodeFor {
+		if s := m.codeFor(access.id, subject, &f); !s.isValid(p.Step, at) {
 			return FactorUsed
 		}
 		if len(p.SentTo) > 0 && !m.hasPhone(access.id, p.SentTo) {
@@ -329,15 +329,11 @@ var errFactors = errors.New("the record of a customer's factors is damaged")
 const (
 	factorsFormat           = 1
 	factorsFormatChallenges = 2 // adds challengesFrom at the end
+	factorsFormatResend     = 3 // adds first and counted to the code
 )
 
 func (m *Machine) keepFactors(id CustomerID, f *factors) {
 	m.touchCustomer(PartFactors, id)
-	m.keepSentCode(id, f)
-}
-
-// keepSentCode is keepFactors if the passkeys have not changed.
-func (m *Machine) keepSentCode(id CustomerID, f *factors) {
 	m.key = appendFactorsKey(m.key[:0], id)
 	m.value = appendFactors(m.value[:0], f)
 	m.set(m.key, m.value)
@@ -361,7 +357,10 @@ func appendFactors(to []byte, f *factors) []byte {
 	if f.challengesFrom != 0 {
 		format = factorsFormatChallenges
 	}
-	to = appendSentCode(append(to, format), &f.sent)
+	if f.sent.first != 0 {
+		format = factorsFormatResend
+	}
+	to = appendSentCode(append(to, format), &f.sent, format >= factorsFormatResend)
 	for _, v := range [...]uint64{uint64(f.since), f.hourly, uint64(len(f.passkeys))} {
 		to = binary.AppendUvarint(to, v)
 	}
@@ -372,7 +371,7 @@ func appendFactors(to []byte, f *factors) []byte {
 			to = binary.AppendUvarint(to, v)
 		}
 	}
-	if format == factorsFormatChallenges {
+	if format >= factorsFormatChallenges {
 		to = binary.AppendUvarint(to, uint64(f.challengesFrom))
 	}
 	return to
@@ -382,16 +381,16 @@ func appendFactors(to []byte, f *factors) []byte {
 func readFactors(b []byte) (f factors, ok bool) {
 	p := parser{rest: b}
 	format := p.byte()
-	if format != factorsFormat && format != factorsFormatChallenges {
+	if format < factorsFormat || format > factorsFormatResend {
 		return f, false
 	}
-	f.sent, f.since, f.hourly = p.sentCode(), p.millis(), p.uint()
+	f.sent, f.since, f.hourly = p.sentCode(format >= factorsFormatResend), p.millis(), p.uint()
 	for n := p.atMost(uint64(len(b))); n > 0 && !p.bad; n-- {
 		k := Passkey{ID: append([]byte(nil), p.text(storedTextMax)...), PublicKey: append([]byte(nil), p.text(storedTextMax)...), Name: string(p.text(storedTextMax))}
 		k.SignCount, k.Added, k.Used = uint32(p.atMost(math.MaxUint32)), p.millis(), p.millis()
 		f.passkeys = append(f.passkeys, k)
 	}
-	if format == factorsFormatChallenges {
+	if format >= factorsFormatChallenges {
 		f.challengesFrom = p.millis()
 	}
 	return f, !p.bad && len(p.rest) == 0

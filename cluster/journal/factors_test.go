@@ -285,7 +285,7 @@ func TestDynamicLinking_InRandomHistories(t *testing.T) {
 				counters[key] = proof.SignCount
 				confirmed++
 			}
-			if c := s.cmd.GetSendCode(); c != nil {
+			if c := s.cmd.GetSendCode(); c != nil && !c.Again {
 				newest[use{c.Customer, string(c.Subject)}] = code{c.Number, s.m.Now() + CodeFor}
 			}
 			if c := s.cmd.GetPutPasskey(); c != nil {

@@ -154,11 +154,11 @@ const (
 	LockAfter = 5
 	// LockFor is how long a lane stays locked, counted from the last attempt that was accepted for checking.
 	LockFor = 15 * minute
-	// CodeFor is how long a one-time code that was sent stays valid. Sending the next one for the same payment invalidates it
-	// at once.
+	// CodeFor is how long a one-time code stays valid after its first message. Another code for the same payment ends it
+	// earlier.
 	CodeFor = 5 * minute
-	// CodeEvery is the shortest time between two codes for the same payment. CodesForOne is how many codes can be sent
-	// for it, and CodesPerHour how many a customer can be sent within an hour in all.
+	// CodeEvery is the shortest time between two messages for the same payment. CodesForOne is how many can be sent for it,
+	// and CodesPerHour how many a customer can be sent within an hour in all, without those whose code was right.
 	CodeEvery    = 30 * second
 	CodesForOne  = 3
 	CodesPerHour = 10

@@ -73,6 +73,7 @@ func TestAnotherPerson_InheritsNothingButABlock(t *testing.T) {
 	}
 	b.must(Done, &command.BlockCustomer{Customer: 1, On: true, Reason: "fraud", Operator: "test"})
 
+	b.m.newest = VersionRush // what the commands above need would hide what this one does
 	b.must(Done, carol(command.Person_PERSON_OTHER))
 	if b.m.newest != VersionDecisions {
 		t.Error("earlier versions would take the snapshot")

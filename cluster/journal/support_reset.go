@@ -89,10 +89,14 @@ func (m *Machine) stepOfReset(r *accessRecord, c *command.ResetPassword) Verdict
 	guard := m.resetGuard(r.id)
 	switch {
 	case c.SendCode != 0:
-		if guard.Sent >= CodesForOne || m.now < Millis(guard.SentMs)+CodeEvery {
+		sent := sentForReset(guard)
+		if !m.addMessage(&sent, c.SendCode, c.Again) {
 			return TooMany
 		}
-		guard.Sent, guard.SentNumber, guard.SentMs = guard.Sent+1, c.SendCode, int64(m.now)
+		guard.Sent = uint32(sent.times)
+		guard.SentNumber = sent.number
+		guard.SentMs = int64(sent.at)
+		guard.FirstSentMs = int64(sent.first)
 	case c.Attempt != command.Factor_FACTOR_UNSPECIFIED:
 		guard.Attempts++
 		m.emitTry(r.id, c.Attempt, "attempted", "")
@@ -114,6 +118,11 @@ func (m *Machine) stepOfReset(r *accessRecord, c *command.ResetPassword) Verdict
 	}
 	m.keepResetGuard(r.id, guard)
 	return Done
+}
+
+// sentForReset returns the last one-time code that was sent as the second factor of a reset.
+func sentForReset(guard *command.ResetGuard) sentCode {
+	return sentCode{number: guard.SentNumber, at: Millis(guard.SentMs), times: uint64(guard.Sent), first: Millis(guard.FirstSentMs)}
 }
 
 // unlockPassword is support's unlock. It leaves the attempts at second factors.
@@ -166,6 +175,7 @@ func (m *Machine) resetGuard(id CustomerID) *command.ResetGuard {
 }
 
 func (m *Machine) keepResetGuard(id CustomerID, guard *command.ResetGuard) {
+	m.touchCustomer(PartFactors, id)
 	if encoded, _ := guard.MarshalVT(); len(encoded) > 0 { // it cannot fail
 		m.set(resetGuardKey(id), encoded)
 	} else {

@@ -10,7 +10,7 @@ type Part uint8
 const (
 	PartAccess   Part = iota + 1 // a customer's Access
 	PartRecord                   // a Customer, apart from PartFactors
-	PartFactors                  // a Customer's Passkeys, ByTOTP, DailyLimits and Headroom
+	PartFactors                  // a Customer's Passkeys, ByTOTP, DailyLimits, Headroom and Codes
 	PartReceived                 // a payment in StateReceived, apart from its Executor
 	PartFinished                 // a finished payment, until it is pruned or reduced to a receipt
 )

@@ -13,7 +13,8 @@ func cachedParts(m *Machine) map[Touch]any {
 	all := map[Touch]any{}
 	for id, access := range accessOf(m) {
 		c, _ := m.CustomerByID(id)
-		all[Touch{Part: PartFactors, Customer: id}] = Customer{Passkeys: c.Passkeys, ByTOTP: c.ByTOTP, DailyLimits: c.DailyLimits, Headroom: c.Headroom}
+		all[Touch{Part: PartFactors, Customer: id}] = Customer{Passkeys: c.Passkeys, ByTOTP: c.ByTOTP, DailyLimits: c.DailyLimits, Headroom: c.Headroom, Codes: c.Codes}
+		c.Codes = Codes{}
 		c.Passkeys, c.ByTOTP, c.DailyLimits, c.Headroom = nil, nil, nil, nil
 		all[Touch{Part: PartRecord, Customer: id}], all[Touch{Part: PartAccess, Customer: id}] = c, access
 	}

@@ -317,6 +317,7 @@ type Customer struct {
 	OldHash         bool       // the password's hash is another system's, and the next sign-in replaces it
 	RehashedFrom    []byte     // SHA-256 of the sealed password before that happened; empty if it has not
 	Protection
+	Codes Codes
 }
 
 // Access is a customer's sign-in state: the newest session and the failed attempts. Failures are counted in separate

@@ -34,7 +34,8 @@ const (
 	VersionRestore    = 23 // drills are marked; a restore ends sessions and moves counters; lost payments are in doubt
 	VersionUptime     = 24 // retention counts only the time in which the bank has run
 	VersionSafeguards = 25 // approvals of imports hold per record; lost payments count as in doubt
-	VersionNewest     = VersionSafeguards
+	VersionResend     = 26 // a one-time code is sent again; one that was right does not count against CodesPerHour
+	VersionNewest     = VersionResend
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
@@ -285,7 +286,10 @@ func attemptNeeds(c *command.Attempt) versions {
 }
 
 func resetNeeds(c *command.ResetPassword) versions {
-	if c.GetSendCode() != 0 || c.GetAttempt() != command.Factor_FACTOR_UNSPECIFIED || c.GetProof() != nil {
+	if c.GetSendCode() != 0 {
+		return effectiveFrom(VersionResend).atLeast(VersionDecisions)
+	}
+	if c.GetAttempt() != command.Factor_FACTOR_UNSPECIFIED || c.GetProof() != nil {
 		return knownFrom(VersionDecisions)
 	}
 	return firstVersion
@@ -341,7 +345,7 @@ func dropPasskeyNeeds(c *command.DropPasskey) versions {
 	return proofNeeds(c)
 }
 
-func sendCodeNeeds(*command.SendCode) versions { return effectiveFrom(VersionCodes) }
+func sendCodeNeeds(*command.SendCode) versions { return effectiveFrom(VersionResend) }
 
 func putKeyNeeds(c *command.PutKey) versions {
 	if c.GetPerPartner() {

@@ -16,6 +16,10 @@ func PutCustomer(c *journal.Customer) *wire.Customer {
 		PhoneSealed:       c.PhoneSealed,
 		OldHash:           c.OldHash, RehashedFrom: c.RehashedFrom,
 		Protected: uint32(c.Protected), Resets: uint32(c.Resets), Stale: uint32(c.Stale),
+		CodesPausedUntilMs: int64(c.Codes.PausedUntil),
+	}
+	for _, s := range c.Codes.Sent {
+		w.Codes = append(w.Codes, &wire.SentCode{Subject: s.Subject[:], Number: s.Number, FirstMs: int64(s.First), LastMs: int64(s.Last), Messages: s.Messages})
 	}
 	for i, a := range c.Accounts {
 		w.Accounts[i] = &wire.Account{Number: a.Number, Currency: a.Currency, Label: a.Label, Iban: a.IBAN}
@@ -51,6 +55,12 @@ func TakeCustomer(w *wire.Customer) (c journal.Customer) {
 		PhoneSealed:     w.PhoneSealed,
 		OldHash:         w.OldHash, RehashedFrom: w.RehashedFrom,
 		Protection: journal.Protection{Protected: journal.Credentials(w.Protected), Resets: journal.Credentials(w.Resets), Stale: journal.Credentials(w.Stale)},
+		Codes:      journal.Codes{PausedUntil: journal.Millis(w.CodesPausedUntilMs)},
+	}
+	for _, s := range w.Codes {
+		code := journal.SentCode{Number: s.GetNumber(), First: journal.Millis(s.GetFirstMs()), Last: journal.Millis(s.GetLastMs()), Messages: s.GetMessages()}
+		copy(code.Subject[:], s.GetSubject())
+		c.Codes.Sent = append(c.Codes.Sent, code)
 	}
 	for _, a := range w.Accounts {
 		c.Accounts = append(c.Accounts, journal.Account{Number: a.GetNumber(), Currency: a.GetCurrency(), Label: a.GetLabel(), IBAN: a.GetIban()})

@@ -5097,6 +5097,7 @@ type ResetPassword struct {
 	SendCode      int64  `protobuf:"varint,5,opt,name=send_code,json=sendCode,proto3" json:"send_code,omitempty"`           // a one-time code with this number is about to be sent, as in SendCode
 	Attempt       Factor `protobuf:"varint,6,opt,name=attempt,proto3,enum=netbank.journal.Factor" json:"attempt,omitempty"` // this factor is about to be checked, as in Attempt
 	Proof         *Proof `protobuf:"bytes,7,opt,name=proof,proto3" json:"proof,omitempty"`                                  // it was right
+	Again         bool   `protobuf:"varint,8,opt,name=again,proto3" json:"again,omitempty"`                                 // with send_code, as in SendCode
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5178,6 +5179,13 @@ func (x *ResetPassword) GetProof() *Proof {
 		return x.Proof
 	}
 	return nil
+}
+
+func (x *ResetPassword) GetAgain() bool {
+	if x != nil {
+		return x.Again
+	}
+	return false
 }
 
 // IssueResetCode stores a reset code that works only together with one of the customer's second factors.
@@ -5265,6 +5273,7 @@ type ResetGuard struct {
 	Sent          uint32                 `protobuf:"varint,3,opt,name=sent,proto3" json:"sent,omitempty"`                               // one-time codes sent for the present reset code
 	SentNumber    int64                  `protobuf:"varint,4,opt,name=sent_number,json=sentNumber,proto3" json:"sent_number,omitempty"` // the newest of them
 	SentMs        int64                  `protobuf:"varint,5,opt,name=sent_ms,json=sentMs,proto3" json:"sent_ms,omitempty"`
+	FirstSentMs   int64                  `protobuf:"varint,6,opt,name=first_sent_ms,json=firstSentMs,proto3" json:"first_sent_ms,omitempty"` // of that code; 0 if it is not recorded
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5330,6 +5339,13 @@ func (x *ResetGuard) GetSentNumber() int64 {
 func (x *ResetGuard) GetSentMs() int64 {
 	if x != nil {
 		return x.SentMs
+	}
+	return 0
+}
+
+func (x *ResetGuard) GetFirstSentMs() int64 {
+	if x != nil {
+		return x.FirstSentMs
 	}
 	return 0
 }
@@ -7776,7 +7792,7 @@ func (x *Weight) GetHundredths() uint32 {
 	return 0
 }
 
-// SendCode says that a one-time code is about to be sent. It is valid only for its subject, and only until the next code
+// SendCode says that a one-time code is about to be sent. It is valid only for its subject, and only until another code
 // for that is sent.
 type SendCode struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7784,6 +7800,7 @@ type SendCode struct {
 	SessionEpoch  uint64                 `protobuf:"varint,2,opt,name=session_epoch,json=sessionEpoch,proto3" json:"session_epoch,omitempty"`
 	Subject       []byte                 `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"` // 16 bytes: the payment, or the change of the customer's factors, that the code confirms
 	Number        int64                  `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"`  // random, above 0
+	Again         bool                   `protobuf:"varint,5,opt,name=again,proto3" json:"again,omitempty"`    // the code was sent before; it is refused unless it is still valid, and its life does not grow
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7844,6 +7861,13 @@ func (x *SendCode) GetNumber() int64 {
 		return x.Number
 	}
 	return 0
+}
+
+func (x *SendCode) GetAgain() bool {
+	if x != nil {
+		return x.Again
+	}
+	return false
 }
 
 // PutPasskey enrols a passkey. The customer has confirmed this with another factor, or with a passkey that was enrolled
@@ -12359,7 +12383,7 @@ const file_journal_proto_rawDesc = "" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x1a\n" +
 	"\breplaces\x18\x03 \x01(\fR\breplaces\x12'\n" +
 	"\x0fpassword_sealed\x18\x04 \x01(\fR\x0epasswordSealed\x12!\n" +
-	"\fknown_device\x18\x05 \x01(\bR\vknownDevice\"\xb1\x02\n" +
+	"\fknown_device\x18\x05 \x01(\bR\vknownDevice\"\xc7\x02\n" +
 	"\rResetPassword\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12!\n" +
 	"\fcode_digests\x18\x02 \x03(\fR\vcodeDigests\x12:\n" +
@@ -12367,14 +12391,15 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fpassword_sealed\x18\x04 \x01(\fR\x0epasswordSealed\x12\x1b\n" +
 	"\tsend_code\x18\x05 \x01(\x03R\bsendCode\x121\n" +
 	"\aattempt\x18\x06 \x01(\x0e2\x17.netbank.journal.FactorR\aattempt\x12,\n" +
-	"\x05proof\x18\a \x01(\v2\x16.netbank.journal.ProofR\x05proof\"\xa6\x01\n" +
+	"\x05proof\x18\a \x01(\v2\x16.netbank.journal.ProofR\x05proof\x12\x14\n" +
+	"\x05again\x18\b \x01(\bR\x05again\"\xa6\x01\n" +
 	"\x0eIssueResetCode\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x1f\n" +
 	"\vcode_digest\x18\x03 \x01(\fR\n" +
 	"codeDigest\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x05 \x01(\tR\boperator\"\x95\x01\n" +
+	"\boperator\x18\x05 \x01(\tR\boperator\"\xb9\x01\n" +
 	"\n" +
 	"ResetGuard\x12\x1d\n" +
 	"\n" +
@@ -12383,7 +12408,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x04sent\x18\x03 \x01(\rR\x04sent\x12\x1f\n" +
 	"\vsent_number\x18\x04 \x01(\x03R\n" +
 	"sentNumber\x12\x17\n" +
-	"\asent_ms\x18\x05 \x01(\x03R\x06sentMs\",\n" +
+	"\asent_ms\x18\x05 \x01(\x03R\x06sentMs\x12\"\n" +
+	"\rfirst_sent_ms\x18\x06 \x01(\x03R\vfirstSentMs\",\n" +
 	"\x0eUnlockPassword\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\"\xc3\x01\n" +
 	"\x06Freeze\x12\x1a\n" +
@@ -12561,12 +12587,13 @@ const file_journal_proto_rawDesc = "" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x1e\n" +
 	"\n" +
 	"hundredths\x18\x02 \x01(\rR\n" +
-	"hundredths\"}\n" +
+	"hundredths\"\x93\x01\n" +
 	"\bSendCode\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x18\n" +
 	"\asubject\x18\x03 \x01(\fR\asubject\x12\x16\n" +
-	"\x06number\x18\x04 \x01(\x03R\x06number\"\x87\x02\n" +
+	"\x06number\x18\x04 \x01(\x03R\x06number\x12\x14\n" +
+	"\x05again\x18\x05 \x01(\bR\x05again\"\x87\x02\n" +
 	"\n" +
 	"PutPasskey\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +

@@ -4694,11 +4694,13 @@ type Customer struct {
 	OldHash           bool                   `protobuf:"varint,21,opt,name=old_hash,json=oldHash,proto3" json:"old_hash,omitempty"`
 	RehashedFrom      []byte                 `protobuf:"bytes,22,opt,name=rehashed_from,json=rehashedFrom,proto3" json:"rehashed_from,omitempty"`
 	// The three sets of journal.Protection.
-	Protected     uint32 `protobuf:"varint,30,opt,name=protected,proto3" json:"protected,omitempty"`
-	Resets        uint32 `protobuf:"varint,31,opt,name=resets,proto3" json:"resets,omitempty"`
-	Stale         uint32 `protobuf:"varint,32,opt,name=stale,proto3" json:"stale,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Protected          uint32      `protobuf:"varint,30,opt,name=protected,proto3" json:"protected,omitempty"`
+	Resets             uint32      `protobuf:"varint,31,opt,name=resets,proto3" json:"resets,omitempty"`
+	Stale              uint32      `protobuf:"varint,32,opt,name=stale,proto3" json:"stale,omitempty"`
+	Codes              []*SentCode `protobuf:"bytes,33,rep,name=codes,proto3" json:"codes,omitempty"`
+	CodesPausedUntilMs int64       `protobuf:"varint,34,opt,name=codes_paused_until_ms,json=codesPausedUntilMs,proto3" json:"codes_paused_until_ms,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Customer) Reset() {
@@ -4871,6 +4873,97 @@ func (x *Customer) GetStale() uint32 {
 	return 0
 }
 
+func (x *Customer) GetCodes() []*SentCode {
+	if x != nil {
+		return x.Codes
+	}
+	return nil
+}
+
+func (x *Customer) GetCodesPausedUntilMs() int64 {
+	if x != nil {
+		return x.CodesPausedUntilMs
+	}
+	return 0
+}
+
+// SentCode is a journal.SentCode.
+type SentCode struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Subject       []byte                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	Number        int64                  `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
+	FirstMs       int64                  `protobuf:"varint,3,opt,name=first_ms,json=firstMs,proto3" json:"first_ms,omitempty"`
+	LastMs        int64                  `protobuf:"varint,4,opt,name=last_ms,json=lastMs,proto3" json:"last_ms,omitempty"`
+	Messages      uint64                 `protobuf:"varint,5,opt,name=messages,proto3" json:"messages,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SentCode) Reset() {
+	*x = SentCode{}
+	mi := &file_stream_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SentCode) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SentCode) ProtoMessage() {}
+
+func (x *SentCode) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SentCode.ProtoReflect.Descriptor instead.
+func (*SentCode) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *SentCode) GetSubject() []byte {
+	if x != nil {
+		return x.Subject
+	}
+	return nil
+}
+
+func (x *SentCode) GetNumber() int64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *SentCode) GetFirstMs() int64 {
+	if x != nil {
+		return x.FirstMs
+	}
+	return 0
+}
+
+func (x *SentCode) GetLastMs() int64 {
+	if x != nil {
+		return x.LastMs
+	}
+	return 0
+}
+
+func (x *SentCode) GetMessages() uint64 {
+	if x != nil {
+		return x.Messages
+	}
+	return 0
+}
+
 // Block says when and why operators blocked a customer's online access.
 type Block struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4883,7 +4976,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_stream_proto_msgTypes[46]
+	mi := &file_stream_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4895,7 +4988,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[46]
+	mi := &file_stream_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4908,7 +5001,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{46}
+	return file_stream_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Block) GetAtMs() int64 {
@@ -4942,7 +5035,7 @@ type Money struct {
 
 func (x *Money) Reset() {
 	*x = Money{}
-	mi := &file_stream_proto_msgTypes[47]
+	mi := &file_stream_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4954,7 +5047,7 @@ func (x *Money) String() string {
 func (*Money) ProtoMessage() {}
 
 func (x *Money) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[47]
+	mi := &file_stream_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4967,7 +5060,7 @@ func (x *Money) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Money.ProtoReflect.Descriptor instead.
 func (*Money) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{47}
+	return file_stream_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Money) GetMinor() int64 {
@@ -4998,7 +5091,7 @@ type Passkey struct {
 
 func (x *Passkey) Reset() {
 	*x = Passkey{}
-	mi := &file_stream_proto_msgTypes[48]
+	mi := &file_stream_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5010,7 +5103,7 @@ func (x *Passkey) String() string {
 func (*Passkey) ProtoMessage() {}
 
 func (x *Passkey) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[48]
+	mi := &file_stream_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5023,7 +5116,7 @@ func (x *Passkey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passkey.ProtoReflect.Descriptor instead.
 func (*Passkey) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{48}
+	return file_stream_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Passkey) GetId() []byte {
@@ -5080,7 +5173,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_stream_proto_msgTypes[49]
+	mi := &file_stream_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5092,7 +5185,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[49]
+	mi := &file_stream_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5105,7 +5198,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{49}
+	return file_stream_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Account) GetNumber() string {
@@ -5151,7 +5244,7 @@ type Health struct {
 
 func (x *Health) Reset() {
 	*x = Health{}
-	mi := &file_stream_proto_msgTypes[50]
+	mi := &file_stream_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5163,7 +5256,7 @@ func (x *Health) String() string {
 func (*Health) ProtoMessage() {}
 
 func (x *Health) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[50]
+	mi := &file_stream_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5176,7 +5269,7 @@ func (x *Health) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Health.ProtoReflect.Descriptor instead.
 func (*Health) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{50}
+	return file_stream_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Health) GetWriteUs() int64 {
@@ -5653,7 +5746,7 @@ const file_stream_proto_rawDesc = "" +
 	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\x12)\n" +
 	"\x04lock\x18\x1a \x01(\v2\x15.netbank.stream.BlockR\x04lock\x12%\n" +
 	"\x0efinal_webhooks\x18\x1b \x01(\bR\rfinalWebhooks\x12-\n" +
-	"\x12symmetric_webhooks\x18\x1c \x01(\bR\x11symmetricWebhooks\"\xd9\x05\n" +
+	"\x12symmetric_webhooks\x18\x1c \x01(\bR\x11symmetricWebhooks\"\xbc\x06\n" +
 	"\bCustomer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12'\n" +
@@ -5676,7 +5769,15 @@ const file_stream_proto_rawDesc = "" +
 	"\rrehashed_from\x18\x16 \x01(\fR\frehashedFrom\x12\x1c\n" +
 	"\tprotected\x18\x1e \x01(\rR\tprotected\x12\x16\n" +
 	"\x06resets\x18\x1f \x01(\rR\x06resets\x12\x14\n" +
-	"\x05stale\x18  \x01(\rR\x05stale\"P\n" +
+	"\x05stale\x18  \x01(\rR\x05stale\x12.\n" +
+	"\x05codes\x18! \x03(\v2\x18.netbank.stream.SentCodeR\x05codes\x121\n" +
+	"\x15codes_paused_until_ms\x18\" \x01(\x03R\x12codesPausedUntilMs\"\x8c\x01\n" +
+	"\bSentCode\x12\x18\n" +
+	"\asubject\x18\x01 \x01(\fR\asubject\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x03R\x06number\x12\x19\n" +
+	"\bfirst_ms\x18\x03 \x01(\x03R\afirstMs\x12\x17\n" +
+	"\alast_ms\x18\x04 \x01(\x03R\x06lastMs\x12\x1a\n" +
+	"\bmessages\x18\x05 \x01(\x04R\bmessages\"P\n" +
 	"\x05Block\x12\x13\n" +
 	"\x05at_ms\x18\x01 \x01(\x03R\x04atMs\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
@@ -5755,7 +5856,7 @@ func file_stream_proto_rawDescGZIP() []byte {
 }
 
 var file_stream_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
+var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_stream_proto_goTypes = []any{
 	(Role)(0),             // 0: netbank.stream.Role
 	(Kind)(0),             // 1: netbank.stream.Kind
@@ -5807,11 +5908,12 @@ var file_stream_proto_goTypes = []any{
 	(*Key)(nil),           // 47: netbank.stream.Key
 	(*Partner)(nil),       // 48: netbank.stream.Partner
 	(*Customer)(nil),      // 49: netbank.stream.Customer
-	(*Block)(nil),         // 50: netbank.stream.Block
-	(*Money)(nil),         // 51: netbank.stream.Money
-	(*Passkey)(nil),       // 52: netbank.stream.Passkey
-	(*Account)(nil),       // 53: netbank.stream.Account
-	(*Health)(nil),        // 54: netbank.stream.Health
+	(*SentCode)(nil),      // 50: netbank.stream.SentCode
+	(*Block)(nil),         // 51: netbank.stream.Block
+	(*Money)(nil),         // 52: netbank.stream.Money
+	(*Passkey)(nil),       // 53: netbank.stream.Passkey
+	(*Account)(nil),       // 54: netbank.stream.Account
+	(*Health)(nil),        // 55: netbank.stream.Health
 }
 var file_stream_proto_depIdxs = []int32{
 	5,  // 0: netbank.stream.Frame.messages:type_name -> netbank.stream.Message
@@ -5845,7 +5947,7 @@ var file_stream_proto_depIdxs = []int32{
 	9,  // 28: netbank.stream.Answered.next:type_name -> netbank.stream.Call
 	15, // 29: netbank.stream.Levels.line:type_name -> netbank.stream.Line
 	16, // 30: netbank.stream.Line.turns:type_name -> netbank.stream.Turn
-	54, // 31: netbank.stream.Heartbeat.health:type_name -> netbank.stream.Health
+	55, // 31: netbank.stream.Heartbeat.health:type_name -> netbank.stream.Health
 	21, // 32: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
 	20, // 33: netbank.stream.Heartbeat.grant_ages:type_name -> netbank.stream.GrantAge
 	18, // 34: netbank.stream.Heartbeat.steps:type_name -> netbank.stream.Steps
@@ -5855,7 +5957,7 @@ var file_stream_proto_depIdxs = []int32{
 	22, // 38: netbank.stream.Attendance.asleep:type_name -> netbank.stream.Places
 	24, // 39: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
 	29, // 40: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
-	51, // 41: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
+	52, // 41: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
 	33, // 42: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
 	3,  // 43: netbank.stream.Ask.what:type_name -> netbank.stream.What
 	35, // 44: netbank.stream.Ask.search:type_name -> netbank.stream.Search
@@ -5866,25 +5968,26 @@ var file_stream_proto_depIdxs = []int32{
 	32, // 49: netbank.stream.Told.access:type_name -> netbank.stream.Access
 	27, // 50: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
 	39, // 51: netbank.stream.Told.place:type_name -> netbank.stream.Place
-	50, // 52: netbank.stream.Told.block:type_name -> netbank.stream.Block
+	51, // 52: netbank.stream.Told.block:type_name -> netbank.stream.Block
 	28, // 53: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
 	43, // 54: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
 	32, // 55: netbank.stream.Touch.access:type_name -> netbank.stream.Access
 	47, // 56: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
 	48, // 57: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
 	45, // 58: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
-	51, // 59: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
-	50, // 60: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
-	53, // 61: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
-	52, // 62: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
-	51, // 63: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
+	52, // 59: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
+	51, // 60: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
+	54, // 61: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
+	53, // 62: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
+	52, // 63: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
 	30, // 64: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
 	31, // 65: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
-	66, // [66:66] is the sub-list for method output_type
-	66, // [66:66] is the sub-list for method input_type
-	66, // [66:66] is the sub-list for extension type_name
-	66, // [66:66] is the sub-list for extension extendee
-	0,  // [0:66] is the sub-list for field type_name
+	50, // 66: netbank.stream.Customer.codes:type_name -> netbank.stream.SentCode
+	67, // [67:67] is the sub-list for method output_type
+	67, // [67:67] is the sub-list for method input_type
+	67, // [67:67] is the sub-list for extension type_name
+	67, // [67:67] is the sub-list for extension extendee
+	0,  // [0:67] is the sub-list for field type_name
 }
 
 func init() { file_stream_proto_init() }
@@ -5921,7 +6024,7 @@ func file_stream_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_stream_proto_rawDesc), len(file_stream_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   51,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
