@@ -13,7 +13,7 @@ import (
 
 // Limits of a consent.
 const (
-	// ConsentLifetime is how long after it was made a confirm page can be submitted.
+	// ConsentLifetime is how long after it was made a confirm page can be submitted, unless its code is still valid.
 	ConsentLifetime = 10 * time.Minute
 	// ConsentTextMax bounds each text of a consent, in bytes.
 	ConsentTextMax = 280
@@ -78,10 +78,17 @@ func (b *Bond) holds(session *Session, now time.Time) error {
 	if b.customer != session.Customer || b.epoch != session.Epoch {
 		return ErrConsent
 	}
-	if age := now.Sub(b.Issued); age >= ConsentLifetime || age < -skewMax {
+	if b.expired(ConsentLifetime, now) {
 		return ErrConsentExpired
 	}
 	return nil
+}
+
+// expired reports whether the bond is too old. It lasts at least as long as its code, so that the code can be entered.
+func (b *Bond) expired(lifetime time.Duration, now time.Time) bool {
+	age := now.Sub(b.Issued)
+	tooOld := age >= lifetime && journal.MillisOf(now) >= b.Sent.Expires()
+	return tooOld || age < -skewMax
 }
 
 // Consent is what the confirm page showed. It travels sealed in the page's form or query. So what is authorised is what

@@ -119,8 +119,12 @@ func (c *Change) Challenge() [sha256.Size]byte {
 	return sha256.Sum256(b)
 }
 
-// Subject identifies the change to which a code belongs. It does not depend on the codes sent for it.
+// Subject identifies the change to which a code belongs. If the same change was begun before, and Sent is the code that
+// CodeState has found for it, it is the subject of that one.
 func (c *Change) Subject() journal.Subject {
+	if c.Sent.subject != (journal.Subject{}) {
+		return c.Sent.subject
+	}
 	bare := *c
 	bare.Sent = SentCode{}
 	sum := bare.Challenge()

@@ -49,10 +49,12 @@ type Factors struct {
 	// DailyLimits are the customer's own limits, which are in the same record.
 	DailyLimits []journal.DailyLimit
 	Headroom    []journal.Headroom // under the bank's limits
+	codes       journal.Codes
 }
 
 func (s *Store) factorsOf(c *journal.Customer) (Factors, error) {
 	f := Factors{TOTP: len(c.TOTPSealed) > 0, totp: c.TOTPSealed, Passkeys: c.Passkeys, ByTOTP: c.ByTOTP, DailyLimits: c.DailyLimits, Headroom: c.Headroom}
+	f.codes = c.Codes
 	if len(c.PhoneSealed) > 0 {
 		number, err := s.phone(c)
 		if err != nil {
@@ -66,6 +68,9 @@ func (s *Store) factorsOf(c *journal.Customer) (Factors, error) {
 // Received reports whether the code for a consent or change was sent to the number that the customer has now. If the bank
 // has changed it since, somebody else may have the telephone, and the code is no longer valid.
 func (f *Factors) Received(b *Bond) bool {
+	if b.Sent.to != "" {
+		return b.Sent.to == f.phone
+	}
 	return f.Phone != "" && (b.Sent.Number&namesPhone == 0 || uint32(b.Sent.Number) == b.phoneTag(f.phone))
 }
 
@@ -137,89 +142,6 @@ func (s *Store) phone(c *journal.Customer) (string, error) {
 	return string(number), nil
 }
 
-// SentCode is a one-time code that is sent to a customer for one consent or change. It is sealed together with that, so
-// no node has to keep it. The journal holds the number of the newest code for each.
-type SentCode struct {
-	Number int64
-	At     journal.Millis
-
-	digits [CodeDigits]byte
-}
-
-// Digits returns the code itself. It is for the message only.
-func (c *SentCode) Digits() string { return string(c.digits[:]) }
-
-// PrepareCode makes a code for a subject, commits that it is being sent, and returns the number to send it to. The
-// caller seals the code with the consent or change, to which bond belongs, and sends it. If the same page asks twice
-// within resendDedupWindow, at whatever node, both get the same code. Otherwise only the first half of a double click
-// would know what was sent, and the browser shows the answer to the second.
-//
-// Errors: ErrNoPhone, ErrTooSoon, ErrLocked, ErrEnded, ErrReplaced, ErrUnavailable.
-func (s *Store) PrepareCode(session *Session, bond *Bond, subject journal.Subject, deadline time.Time) (code SentCode, to string, err error) {
-	c, err := s.customer(session.Customer)
-	if err != nil {
-		return SentCode{}, "", err
-	}
-	if len(c.PhoneSealed) == 0 {
-		return SentCode{}, "", ErrNoPhone
-	}
-	if to, err = s.phone(&c); err != nil {
-		return SentCode{}, "", err
-	}
-	now := s.clock()
-	bond.begin(session, now)
-	code, err = s.recordCode(session, bond, subject, to, now, deadline)
-	if errors.Is(err, ErrTooSoon) {
-		// The first half of a double click may have come just before the code changed.
-		code, err = s.recordCode(session, bond, subject, to, now.Add(-resendDedupWindow), deadline)
-	}
-	if err != nil {
-		return SentCode{}, "", err
-	}
-	return code, to, nil
-}
-
-// recordCode commits that the code is being sent to a telephone that a page gets at a time.
-func (s *Store) recordCode(session *Session, bond *Bond, subject journal.Subject, to string, at, deadline time.Time) (SentCode, error) {
-	code, id := bond.code(to, at)
-	result, err := s.submit(&journal.Command{Id: id, Body: &command.Command_SendCode{SendCode: &command.SendCode{
-		Customer: uint64(session.Customer), SessionEpoch: uint64(session.Epoch), Subject: subject[:], Number: code.Number,
-	}}}, deadline)
-	if err != nil {
-		return SentCode{}, err
-	}
-	switch result.Verdict {
-	case journal.Done, journal.Repeated:
-		return code, nil
-	case journal.TooMany:
-		return SentCode{}, ErrTooSoon
-	case journal.Locked:
-		return SentCode{}, lockedUntil(&result.Access, journal.LaneOneTimeCode)
-	case journal.NoSession:
-		return SentCode{}, ErrEnded
-	}
-	return SentCode{}, fmt.Errorf("%w: code to send: %s", ErrUnavailable, result.Verdict)
-}
-
-// resendDedupWindow is how long a page that asks for a code again gets the same one, at least. The code changes every
-// 2*resendDedupWindow.
-const resendDedupWindow = 5 * time.Second
-
-// code returns the code for a page that asks for one at a time, and the id of the command that records it. The journal
-// carries out a command once, however often it comes. The code follows from the bond's nonce, which nobody else knows: it
-// is random, and outside the bank it is always sealed.
-func (b *Bond) code(to string, at time.Time) (c SentCode, id []byte) {
-	seed := append(make([]byte, 0, 64), "netbank one-time code v1"...)
-	seed = append(seed, b.nonce[:]...)
-	seed = binary.BigEndian.AppendUint64(seed, uint64(b.Sent.Number))
-	seed = binary.BigEndian.AppendUint64(seed, uint64(at.UnixMilli()/(2*resendDedupWindow).Milliseconds()))
-	sum := sha256.Sum256(seed)
-	c.Number = namesPhone | int64(binary.BigEndian.Uint32(sum[:])>>2)<<32 | int64(b.phoneTag(to))
-	c.At = journal.MillisOf(at)
-	copy(c.digits[:], fmt.Sprintf("%0*d", CodeDigits, binary.BigEndian.Uint64(sum[8:])%1_000_000))
-	return c, sum[16:]
-}
-
 // CheckSentCode compares what a customer typed with the code that was sent. The attempt is committed first (rule 9).
 // When the journal accepts the proof, it checks that the code is the newest, is for this subject and is used once.
 //
@@ -237,7 +159,7 @@ func (s *Store) checkSentCode(session *Session, subject journal.Subject, bond *B
 	if !ok || sent.Number < 1 {
 		return journal.Proof{}, ErrMalformed
 	}
-	if journal.MillisOf(s.clock()) >= sent.At+journal.CodeFor {
+	if journal.MillisOf(s.clock()) >= sent.Expires() {
 		return journal.Proof{}, ErrCodeOld
 	}
 	have, err := s.Factors(session)

@@ -58,6 +58,7 @@ const (
 	purposeLink    = "netbank link v1"
 	purposeReset   = "netbank reset code v1"
 	purposeHandle  = "netbank user handle v1"
+	purposeCode    = "netbank one-time code v2"
 )
 
 // generation is one root key with its sub-keys. It never changes.
@@ -72,7 +73,8 @@ type generation struct {
 	link    cipher.Block
 	reset   cipher.Block
 	handle  cipher.Block
-	kept    bool // see journal.Key.Kept
+	code    []byte // for HMAC
+	kept    bool   // see journal.Key.Kept
 }
 
 func (g *generation) age(now time.Time) time.Duration {
@@ -156,6 +158,9 @@ func newGeneration(key journal.Key, opener Opener) (*generation, error) {
 		if *block, err = subKey(secret, purpose); err != nil {
 			return nil, fmt.Errorf("session: root key %d: %w", key.ID, err)
 		}
+	}
+	if g.code, err = hkdf.Key(sha256.New, secret, nil, purposeCode, RootKeySize); err != nil {
+		return nil, fmt.Errorf("session: root key %d: %w", key.ID, err)
 	}
 	clear(secret)
 	return g, nil

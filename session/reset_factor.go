@@ -3,7 +3,6 @@ package session
 import (
 	"crypto/sha256"
 	"crypto/subtle"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -35,25 +34,26 @@ func (s *Store) commitStep(id []byte, r *Reset, step *command.ResetPassword, dea
 	return err
 }
 
-// PrepareResetMessage is PrepareCode for a reset that NeedsFactor. It returns the reset sealed anew, and the number to which the
-// caller sends r.Sent().
+// target ties the code to the reset's nonce, and so to one browser: a reset has no session.
+func (r *Reset) target() codeTarget {
+	binding := r.Challenge()
+	return codeTarget{bond: &r.bond, binding: binding[:], owner: sessionKey{r.Customer, r.Epoch}}
+}
+
+// ResetCodeState is CodeState for a reset that NeedsFactor.
+func (s *Store) ResetCodeState(r *Reset) CodeState { return s.codeState(&r.Factors, r.target()) }
+
+// RequestResetCode is RequestCode for a reset that NeedsFactor. It also returns the reset sealed with the code.
 //
 // Errors: ErrNoPhone, ErrTooSoon, ErrReset, ErrRecoveryNeeded, ErrBlocked, ErrLocked, ErrUnavailable, ErrNoKey.
-func (s *Store) PrepareResetMessage(r *Reset, deadline time.Time) (token, to string, err error) {
-	if to = r.Factors.phone; to == "" {
-		return "", "", ErrNoPhone
+func (s *Store) RequestResetCode(r *Reset, deadline time.Time) (m CodeMessage, token string, err error) {
+	m, err = s.requestCode(&r.Factors, r.target(), func(code *SentCode, again bool) error {
+		return s.commitStep(commandID(), r, &command.ResetPassword{SendCode: code.Number, Again: again}, deadline)
+	})
+	if err == nil {
+		token, err = s.sealReset(&r.bond, r.command)
 	}
-	for _, ago := range [...]time.Duration{0, resendDedupWindow} {
-		code, id := r.bond.code(to, s.clock().Add(-ago))
-		if err = s.commitStep(id, r, &command.ResetPassword{SendCode: code.Number}, deadline); err == nil {
-			r.bond.Sent = code
-			token, err = s.sealReset(&r.bond, r.command)
-		}
-		if !errors.Is(err, ErrTooSoon) {
-			break
-		}
-	}
-	return token, to, err
+	return m, token, err
 }
 
 // CheckResetFactor checks a code or a passkey's assertion for a reset that NeedsFactor, and returns the reset sealed with the
@@ -68,7 +68,7 @@ func (s *Store) CheckResetFactor(r *Reset, factor command.Factor, given string, 
 			return "", ErrMalformed
 		}
 	}
-	if factor == command.Factor_FACTOR_MESSAGE && journal.MillisOf(s.clock()) >= r.bond.Sent.At+journal.CodeFor {
+	if factor == command.Factor_FACTOR_MESSAGE && journal.MillisOf(s.clock()) >= r.bond.Sent.Expires() {
 		return "", ErrCodeOld
 	}
 	if err := s.commitStep(commandID(), r, &command.ResetPassword{Attempt: factor}, deadline); err != nil {

@@ -128,7 +128,7 @@ func (s *Store) OpenReset(token []byte) (*Reset, error) {
 	now, r := s.clock(), &Reset{command: new(command.ResetPassword)}
 	content, err := s.KeyRing.open(&resetKind, token, memory, now)
 	rest, ok := r.bond.decode(content)
-	if age := now.Sub(r.bond.Issued); err != nil || !ok || age >= ResetLifetime || age < -skewMax || r.command.UnmarshalVT(rest) != nil {
+	if err != nil || !ok || r.bond.expired(ResetLifetime, now) || r.command.UnmarshalVT(rest) != nil {
 		return nil, ErrReset
 	}
 	r.Customer, r.Epoch = r.bond.customer, r.bond.epoch
@@ -148,6 +148,7 @@ func (s *Store) OpenReset(token []byte) (*Reset, error) {
 		if r.Factors, err = s.factorsOf(&record); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 		}
+		r.bond.Sent = s.ResetCodeState(r).Code // the answer with the newest token may not have reached the browser
 	}
 	return r, nil
 }

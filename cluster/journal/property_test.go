@@ -265,6 +265,7 @@ func (c *commandGenerator) factors(id []byte, who uint64) any {
 		return in
 	case 0, 1:
 		c.sent[who] = &command.SendCode{Customer: who, SessionEpoch: c.session(who), Subject: id, Number: int64(c.number(1, 3, "code"))}
+		c.sent[who].Again = c.number(0, 3, "again") == 3
 		return c.sent[who]
 	case 2, 3:
 		credential := c.credential()

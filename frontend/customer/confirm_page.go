@@ -1,8 +1,10 @@
 package customer
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"net/url"
 	"strconv"
 	"strings"
 	"sync"
@@ -44,7 +46,11 @@ func (q *request) accountOf(number, currency string) string {
 }
 
 func (c *Pages) confirm(q *request) {
-	if !c.requireDueStep(q) || !c.requireUnlocked(q) || !c.requireAdmission(q) || !c.findTerms(q) || !c.checkMandateLimit(q) {
+	if !c.requireDueStep(q) || !c.requireUnlocked(q) {
+		return
+	}
+	have, _ := c.Sessions.Factors(q.session) // after an error, a later step tells
+	if c.redirectToSentCode(q, q.session, &have) || !c.requireAdmission(q) || !c.findTerms(q) || !c.checkMandateLimit(q) {
 		return
 	}
 	accounts := q.payable(q.session.Profile)
@@ -54,7 +60,6 @@ func (c *Pages) confirm(q *request) {
 		})
 		return
 	}
-	have, _ := c.Sessions.Factors(q.session) // after an error, a later step tells
 	if !c.checkLimits(q, &have) {
 		return
 	}
@@ -68,12 +73,19 @@ func (c *Pages) confirm(q *request) {
 		view.Accounts = append(view.Accounts, web.Account{Value: q.choice(i, a), Label: a.Label, Masked: mask(q.locale, a.Number)})
 	}
 	view.Accounts[c.lastAccount(q, accounts)].Checked = true
+	ways := c.usableMethods(q, &challenge{consent: new(q.consentFrom(&accounts[0]))}, &have)
+	if cmp.Or(ways...) == byMessage {
+		view.Phone = have.Phone
+	}
 	if q.linking() {
 		debits := c.text(q, "consent-debits", "Payee", q.payment.CreditorName, "Partner", partnerName(c.partners, q.payment.Partner))
 		view.Meaning = []string{debits, c.text(q, "consent-no-password"), c.text(q, "consent-revoke")}
 		view.Meaning = append(view.Meaning, c.limitsOnDebits(q, have.Headroom)...)
 	} else if !q.QueryArgs().Has("balances") {
 		view.Balances = q.step("confirm") + "&balances=1"
+		if instead := q.QueryArgs().Peek(insteadParameter); len(instead) > 0 {
+			view.Balances = with(view.Balances, insteadParameter, url.QueryEscape(string(instead)))
+		}
 	} else if all, refused := c.balances(q, accounts, view.Accounts); !all {
 		const text = "balances-unknown"
 		view.Note = c.text(q, text)
@@ -127,15 +139,23 @@ func (c *Pages) chooseAccount(q *request) {
 	c.redirectToStep(q, "confirm", "account")
 }
 
-// seal seals the customer's consent to what was shown, and leads to the page that asks for a code.
+// seal seals the customer's consent to what was shown, and leads to the page that asks for a code. Only a button that
+// says so sends one: programs that submit the form's fields alone ask for it on the next page.
 func (c *Pages) seal(q *request, account *journal.Account) {
 	consent := q.consentFrom(account)
 	token, err := c.Sessions.SealConsent(q.session, consent)
-	if err != nil {
-		c.answerNotSealed(q, err)
-		return
+	sends := q.PostArgs().Has("send")
+	if err == nil && sends {
+		consent, err = c.Sessions.OpenConsent(q.session, []byte(token))
 	}
-	c.redirect(q, q.at(&challenge{consent: &consent, token: token}, "code", byDefault, ""))
+	switch a := (&challenge{consent: &consent, token: token}); {
+	case err != nil:
+		c.answerNotSealed(q, err)
+	case sends:
+		c.sendCode(q, a)
+	default:
+		c.redirect(q, q.at(a, "code", byDefault, ""))
+	}
 }
 
 // consentFrom returns the consent to the request's payment or mandate, from an account.

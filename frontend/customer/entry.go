@@ -45,6 +45,12 @@ func (c *Pages) entry(q *request) {
 		return
 	}
 	q.signedIn = err == nil
+	if q.signedIn {
+		have, _ := c.Sessions.Factors(s) // after an error, a later step tells
+		if c.redirectToSentCode(q, s, &have) {
+			return
+		}
+	}
 	if q.byPasskey = own != nil && !q.prefersPassword(); !c.requireAdmission(q) {
 		return
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"netbank/cluster/journal"
 	"netbank/frontend/edge"
 	"netbank/frontend/web"
 )
@@ -42,7 +41,6 @@ func (c *Pages) initRateLimits() {
 	c.news = edge.NewRates(NewsEvery, NewsBurstMax, RatesMax)
 	c.qrCodes, c.qrLinks = edge.NewRates(qrEvery, qrBurstMax, 1), edge.NewRates(qrLinkEvery, qrLinkBurstMax, RatesMax)
 	c.flows = edge.NewRates(PassIdle, 1, RatesMax)
-	c.codes = edge.NewRates(time.Duration(journal.CodeFor)*time.Millisecond, 1, RatesMax)
 }
 
 // answerRateLimited answers a request that comes too soon. Nothing was looked up, and nothing was done.

@@ -19,7 +19,11 @@ func (c *Pages) resetMethods(q *request, r *session.Reset) (ways []method, w met
 	if r.Factors.TOTP { // also beside better factors, because the hotline has verified the caller too
 		ways = append(ways, byTOTP)
 	}
-	if w = q.requestedMethod(); !slices.Contains(ways, w) {
+	w = q.requestedMethod()
+	if w == byDefault && c.Sessions.ResetCodeState(r).Valid {
+		w = byMessage
+	}
+	if !slices.Contains(ways, w) {
 		w = cmp.Or(ways...)
 	}
 	return ways, w
@@ -38,20 +42,19 @@ func (c *Pages) showResetFactor(q *request) {
 		Way: string(w), Action: q.resetFactorAt(w), Phone: r.Factors.Phone, Button: c.text(q, "continue"),
 		Leave: &web.Link{Href: q.step(""), Text: c.text(q, "reset-back")},
 	}
+	sent := c.Sessions.ResetCodeState(r)
 	if w == byMessage {
-		c.noteRejection(q, r.Sent())
+		c.noteRejection(q, sent.MessageID)
 	}
 	c.alert(q, &view.Frame, whyUnsent, "code-malformed", "reset-factor-wrong", "reset-factor-old", "reset-soon", "reset-unsent", "reset-later")
-	switch send := (&web.Form{Action: q.step("reset-message")}); {
-	case w == byDefault:
+	switch w {
+	case byDefault:
 		view.What = c.text(q, "reset-factor-none")
-	case w == byPasskey:
+	case byPasskey:
 		view.Button, view.Options = c.text(q, "reset-passkey"), c.Sessions.PasskeySite().AssertionOptions(r.Challenge(), r.Factors.Passkeys)
 		c.allowScript(q, &view.Frame)
-	case w == byMessage && (r.Sent().Number == 0 || string(q.QueryArgs().Peek("why")) == whyUnsent):
-		view.Send = send
-	case w == byMessage:
-		view.Resend = send
+	case byMessage:
+		c.addCodeState(q, &view, &sent, &web.Form{Action: q.step("reset-message")})
 	}
 	for _, other := range ways {
 		if other != w {
@@ -93,34 +96,46 @@ func (c *Pages) sendResetMessage(q *request) {
 	if r == nil {
 		return
 	}
-	if err := c.textResetFactor(q, r); err != nil {
+	id, err := c.textResetFactor(q, r)
+	if err != nil {
 		c.refuseResetFactor(q, byMessage, err)
 		return
 	}
 	next := q.resetFactorAt(byMessage)
-	if why := c.rejection(r.Sent(), gatewayWait); why != "" {
+	if why := c.rejection(id, gatewayWait); why != "" {
 		next = with(next, "why", why)
 	}
 	c.redirect(q, next)
 }
 
-func (c *Pages) textResetFactor(q *request, r *session.Reset) error {
+// textResetFactor sends the code for a reset, and returns the id of its message.
+func (c *Pages) textResetFactor(q *request, r *session.Reset) (id string, err error) {
 	if c.Messages == nil || c.Messages.Ready() != nil || c.paceSelfHelp(q, r.Customer) != nil {
-		return errUnsent
+		return "", errUnsent
 	}
-	if c.rejection(r.Sent(), 0) != "" && c.Messages.Again(messageID(r.Sent().Number)) {
-		return nil
+	if id = c.Sessions.ResetCodeState(r).MessageID; id != "" && c.Messages.Again(id) {
+		return id, nil
 	}
-	token, to, err := c.Sessions.PrepareResetMessage(r, time.Now().Add(SubmitBudget))
+	m, token, err := c.Sessions.RequestResetCode(r, time.Now().Add(SubmitBudget))
 	if err != nil {
-		return err
+		return "", err
 	}
 	c.setCookie(q.RequestCtx, c.resetCookie, token, session.ResetLifetime)
-	text := c.composeMessage(c.site.Match([]byte(r.Profile.Locale), []byte(q.locale)), "text-reset-factor", "Code", r.Sent().Digits())
-	if id := messageID(r.Sent().Number); c.codes.Take([]byte(id)) == 0 && c.Messages.Send(text.For(id, to)) != nil { // once for a double click
-		return errUnsent
+	text := c.composeMessage(c.site.Match([]byte(r.Profile.Locale), []byte(q.locale)), "text-reset-factor", "Code", m.Digits)
+	if c.Messages.Send(text.For(m.ID, m.To)) != nil {
+		return "", errUnsent
 	}
-	return nil
+	return m.ID, nil
+}
+
+// continuesReset reports whether the browser already has the reset that a token begins, with a code that can be entered.
+func (c *Pages) continuesReset(q *request, token string) bool {
+	had, err := c.Sessions.OpenReset(q.Request.Header.Cookie(c.resetCookie))
+	if err != nil || had.Used || !c.Sessions.ResetCodeState(had).Valid {
+		return false
+	}
+	begun, err := c.Sessions.OpenReset([]byte(token))
+	return err == nil && begun.NeedsFactor() && begun.Customer == had.Customer
 }
 
 func (c *Pages) refuseResetFactor(q *request, w method, err error) {

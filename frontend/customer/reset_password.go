@@ -40,7 +40,9 @@ func (c *Pages) beginReset(q *request) {
 		c.answerSelfHelp(q, "reset", err)
 		return
 	}
-	c.setCookie(q.RequestCtx, c.resetCookie, token, session.ResetLifetime)
+	if !c.continuesReset(q, token) {
+		c.setCookie(q.RequestCtx, c.resetCookie, token, session.ResetLifetime)
+	}
 	c.redirect(q, withSignInTime(q.step("new-password")))
 }
 

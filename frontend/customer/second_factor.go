@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -50,6 +49,13 @@ func (a *challenge) bond() *session.Bond {
 		return &a.consent.Bond
 	}
 	return &a.change.Bond
+}
+
+func (a *challenge) confirmable() session.Confirmable {
+	if a.consent != nil {
+		return a.consent
+	}
+	return a.change
 }
 
 func (a *challenge) bytes() [32]byte {
@@ -136,8 +142,8 @@ func (c *Pages) methods(a *challenge, have *session.Factors) []method {
 
 // factorAlerts are the alerts that the page for a second factor may show.
 var factorAlerts = []string{
-	"code-wrong", "code-used", "code-malformed", "code-old", "code-spent", "message-wrong", "message-soon", "message-elsewhere", "message-down", "passkey-wrong", "passkey-gone", "way", "totp-max", "later",
-	"over-limit",
+	"code-wrong", "code-used", "code-malformed", "code-old", "code-spent", "message-wrong", "message-soon", "message-down", "passkey-wrong", "passkey-gone", "way", "totp-max", "later",
+	"over-limit", "cancel-unknown",
 	whyUnsent, whyStepUp, CodeUnchecked,
 }
 
@@ -168,13 +174,16 @@ func (c *Pages) showChallenge(q *request, a *challenge) {
 	if a.consent != nil && !c.checkLimits(q, &have) {
 		return
 	}
-	challenge := a.bytes() // of what is sealed, and will be confirmed
-	if bond := a.bond(); !have.Received(bond) {
-		bond.Sent = session.SentCode{}
+	sent := c.Sessions.CodeState(q.session, &have, a.confirmable())
+	if sent.Code.Number != a.bond().Sent.Number {
+		a.bond().Sent = sent.Code
+		if !c.reseal(q, a) {
+			return
+		}
 	}
 	ways := c.usableMethods(q, a, &have)
 	w := a.method
-	if w == byDefault && a.bond().Sent.Number > 0 {
+	if w == byDefault && sent.Valid {
 		w = byMessage
 	}
 	if !slices.Contains(ways, w) {
@@ -194,15 +203,10 @@ func (c *Pages) showChallenge(q *request, a *challenge) {
 	switch w {
 	case byPasskey:
 		title, view.Button = "passkey-title", text("passkey-confirm")
-		view.Options = c.Sessions.PasskeySite().AssertionOptions(challenge, have.Passkeys)
+		view.Options = c.Sessions.PasskeySite().AssertionOptions(a.bytes(), have.Passkeys)
 	case byMessage:
 		title = "message-title"
-		c.noteRejection(q, &a.bond().Sent)
-		if q.awaitsCode(a) {
-			view.Resend = &web.Form{Action: q.at(a, "message", byMessage, ""), CSRF: csrf}
-		} else {
-			view.Send = &web.Form{Action: q.at(a, "message", byMessage, "code-spent"), CSRF: csrf}
-		}
+		c.noteRejection(q, sent.MessageID)
 	}
 	view.Heading = text(title)
 	view.Frame = c.frame(q, title)
@@ -214,21 +218,18 @@ func (c *Pages) showChallenge(q *request, a *challenge) {
 	}
 	if a.consent != nil {
 		c.addChallengePayment(q, a, &view)
+		c.offerOtherAccount(q, &view, &sent)
 	} else {
 		view.What = text(changeText(a.change), changeArgs(q.locale, a.change)...)
 		view.Leave = c.backLink(q, a)
 	}
-	if w == byPasskey {
+	switch w {
+	case byPasskey:
 		c.allowScript(q, &view.Frame)
+	case byMessage:
+		c.addCodeState(q, &view, &sent, &web.Form{Action: q.at(a, "message", byMessage, ""), CSRF: csrf})
 	}
 	c.render(q, fasthttp.StatusOK, &view)
-}
-
-// awaitsCode reports whether a code that was sent can be entered on this page. A page accepts only the code that was sent
-// for it, and only until another page of the same payment has asked for a newer one.
-func (q *request) awaitsCode(a *challenge) bool {
-	why := string(q.QueryArgs().Peek("why"))
-	return a.bond().Sent.Number > 0 && why != "code-spent" && why != "message-elsewhere" && why != whyUnsent
 }
 
 // addChallengePayment adds the payment to the page, as it was sealed and as it will be authorised.
@@ -339,17 +340,17 @@ var (
 // verifyFactor checks the second factor in a form.
 func (c *Pages) verifyFactor(q *request, a *challenge, deadline time.Time) (journal.Proof, error) {
 	a.method = q.proofMethod(a)
-	switch a.method {
-	case byPasskey:
+	if a.method == byPasskey {
 		return c.Sessions.CheckPasskey(q.session, a.subject(), a.bytes(), q.PostArgs().Peek("credential"), deadline)
-	case byMessage:
-		return c.Sessions.CheckSentCode(q.session, a.subject(), a.bond(), trimmed(q.RequestCtx, "code"), deadline)
 	}
 	// This is known before the code is looked at, so it need not cost an attempt.
 	have, err := c.Sessions.Factors(q.session)
 	switch {
 	case err != nil:
 		return journal.Proof{}, err
+	case a.method == byMessage:
+		a.bond().Sent = c.Sessions.CodeState(q.session, &have, a.confirmable()).Code
+		return c.Sessions.CheckSentCode(q.session, a.subject(), a.bond(), trimmed(q.RequestCtx, "code"), deadline)
 	case slices.Contains(c.methods(a, &have), byTOTP):
 	case have.TOTP && a.consent != nil && !a.consent.ToMandate() && c.withinTOTP(a.consent.Amount, nil):
 		return journal.Proof{}, errTOTPMax
@@ -384,67 +385,6 @@ func refusedWhy(w method, err error) string {
 	}
 	return ""
 }
-
-// sendCode sends a code for what is asked, and leads to the page where it is entered.
-func (c *Pages) sendCode(q *request, a *challenge) {
-	if c.Messages == nil {
-		c.redirect(q, q.at(a, "code", byDefault, "way"))
-		return
-	}
-	if err := c.Messages.Ready(); err != nil {
-		c.countSkipped(q, err)
-		c.redirect(q, q.at(a, "code", byDefault, "message-down"))
-		return
-	}
-	if n := a.bond().Sent.Number; n > 0 && c.Messages.Again(messageID(n)) {
-		c.redirect(q, q.at(a, "code", byMessage, c.rejection(&a.bond().Sent, gatewayWait)))
-		return
-	}
-	code, to, err := c.Sessions.PrepareCode(q.session, a.bond(), a.subject(), time.Now().Add(SubmitBudget))
-	var locked *session.LockedError
-	switch {
-	case err == nil:
-	case errors.Is(err, session.ErrTooSoon):
-		why := "message-soon"
-		if !q.awaitsCode(a) {
-			why = "message-elsewhere"
-		}
-		c.redirect(q, q.at(a, "code", byMessage, why))
-		return
-	case errors.Is(err, session.ErrNoPhone):
-		c.redirect(q, q.at(a, "code", byDefault, "way"))
-		return
-	case errors.As(err, &locked):
-		c.redirectLocked(q, "code", locked.Until)
-		return
-	default:
-		c.answerFactorsUnknown(q, a, err)
-		return
-	}
-	text := c.messageText(q, a, code.Digits())
-	a.bond().Sent = code
-	if a.consent != nil {
-		a.token, err = c.Sessions.SealConsent(q.session, *a.consent)
-	} else {
-		a.token, err = c.Sessions.SealChange(q.session, *a.change)
-	}
-	if err != nil {
-		c.answerFactorsUnknown(q, a, err)
-		return
-	}
-	id := messageID(code.Number)
-	if c.codes.Take([]byte(id)) == 0 { // else it is the second half of a double click
-		err = c.Messages.Send(text.For(id, to))
-	}
-	if err != nil {
-		c.redirect(q, q.at(a, "code", byMessage, whyUnsent))
-		return
-	}
-	c.redirect(q, q.at(a, "code", byMessage, c.rejection(&a.bond().Sent, gatewayWait)))
-}
-
-// messageID returns the id of the message with the code of that number.
-func messageID(code int64) string { return strconv.FormatInt(code, 36) }
 
 // messageLocale returns the language of messages, which is that of the bank's record. Whoever has the session may have
 // chosen another one for the pages, in which the customer cannot read a warning.

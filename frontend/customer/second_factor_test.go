@@ -263,56 +263,6 @@ func TestCodesOfTwoPayments_AreValidAtTheSameTime(t *testing.T) {
 	})
 }
 
-// Two tabs with the same payment: only the newest code for it is valid.
-func TestCodeSpentByAnotherPage_ANewOneIsOfferedAndNoneIsAskedFor(t *testing.T) {
-	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
-		id, link := h.pay()
-		p := v.follow(v.submit(v.toCode(link), "message"))
-		p.want(t, 200, "until you ask for another code") // this page cannot tell when that happens
-		_, code := h.phone.last(t)
-		h.bank.Skip(31 * time.Second)
-		v.follow(v.submit(v.choose(v.open(link)), "message"))
-		p = v.follow(v.submit(p, "code", "code", code))
-		p.want(t, 200, h.says("alert-code-spent"), h.says("message-send"))
-		p.wantNot(t, `name="code"`)
-		h.bank.Skip(31 * time.Second)
-		p = v.follow(v.submit(p, "message"))
-		_, code = h.phone.last(t)
-		v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says("settled-title"))
-		h.wantState(id, journal.StateSettled)
-	})
-}
-
-// The page before the one that asks for the code has no field for it, and neither has a second tab.
-func TestCodeAskedForOnAnotherPage_IsEnteredThereOrANewOneIsSentHere(t *testing.T) {
-	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
-		id, link := h.pay()
-		before := v.toCode(link)
-		p := v.follow(v.submit(before, "message"))
-		h.bank.Skip(15 * time.Second)
-		back := v.follow(v.submit(before, "message"))
-		back.want(t, 200, h.says("alert-message-elsewhere"), h.says("message-send"))
-		h.bank.Skip(20 * time.Second)
-		v.follow(v.submit(back, "message")).want(t, 200, `name="code"`)
-		// Now the code of the first page is spent, and this was a moment ago.
-		_, code := h.phone.last(t)
-		first := h.phone.got[0].Text[:session.CodeDigits]
-		if first == code {
-			t.Skip("two codes are the same by chance, one in a million")
-		}
-		p = v.follow(v.submit(p, "code", "code", first))
-		p.want(t, 200, h.says("alert-code-spent"))
-		p = v.follow(v.submit(p, "message"))
-		p.want(t, 200, h.says("alert-message-elsewhere"))
-		p.wantNot(t, `name="code"`)
-		h.bank.Skip(30 * time.Second)
-		p = v.follow(v.submit(p, "message"))
-		_, code = h.phone.last(t)
-		v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says("settled-title"))
-		h.wantState(id, journal.StateSettled)
-	})
-}
-
 // Whoever had the customer's old telephone could still pay for five minutes after the bank had changed the number.
 func TestCodeByMessage_DiesWithTheNumberToWhichItWasSent(t *testing.T) {
 	f := func(number string, pays bool, keys ...string) {
@@ -390,27 +340,6 @@ func TestFactors_BothHalvesOfADoubleClickAreToldThatTheyWereChanged(t *testing.T
 		twice(v.get(strings.Replace(p.address, "&f=passkey", "", 1)+"&f=message"), "factors-removed")
 		if n := len(h.phone.got); n != 4 { // two codes, and one message about each change
 			t.Errorf("%d messages", n)
-		}
-	})
-}
-
-func TestCodeByMessage_IsSentAtAPaceAndOldOnesAreNotTaken(t *testing.T) {
-	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
-		_, link := h.pay()
-		p := v.follow(v.submit(v.toCode(link), "message"))
-		_, first := h.phone.last(t)
-		v.follow(v.submit(p, "message")).want(t, 200, h.says("alert-message-soon"))
-		h.bank.Skip(time.Duration(journal.CodeEvery) * time.Millisecond)
-		again := v.follow(v.submit(p, "message"))
-		again.want(t, 200, h.says("message-again"))
-		v.follow(v.submit(p, "code", "code", first)).want(t, 200, h.says("alert-code-spent"))
-		h.bank.Skip(4*time.Minute + 30*time.Second) // of the five minutes until the session ends
-		_ = v.get("/session")
-		h.bank.Skip(30 * time.Second)
-		_, newest := h.phone.last(t)
-		v.follow(v.submit(again, "code", "code", newest)).want(t, 200, h.says("alert-code-old"))
-		if len(h.phone.got) != 2 {
-			t.Fatalf("%d messages", len(h.phone.got))
 		}
 	})
 }

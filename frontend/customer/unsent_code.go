@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"netbank/frontend/message"
-	"netbank/session"
 )
 
 const (
@@ -22,17 +21,17 @@ type trackingMessenger interface {
 	Skipped(to string)
 }
 
-// rejection returns whyUnsent if the gateway has rejected a code from this node, or does so within limit; otherwise "".
-func (c *Pages) rejection(code *session.SentCode, limit time.Duration) (why string) {
-	if m, ok := c.Messages.(trackingMessenger); ok && code.Number > 0 && m.Rejected(messageID(code.Number), limit) {
+// rejection returns whyUnsent if the gateway has rejected a message from this node, or does so within limit; otherwise "".
+func (c *Pages) rejection(id string, limit time.Duration) (why string) {
+	if m, ok := c.Messages.(trackingMessenger); ok && m.Rejected(id, limit) {
 		return whyUnsent
 	}
 	return ""
 }
 
 // noteRejection has the page that asks for a code show a rejection, also one that came too late for the page's address.
-func (c *Pages) noteRejection(q *request, code *session.SentCode) {
-	if why := c.rejection(code, 0); why != "" {
+func (c *Pages) noteRejection(q *request, id string) {
+	if why := c.rejection(id, 0); why != "" {
 		q.QueryArgs().Set("why", why)
 	}
 }

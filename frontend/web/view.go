@@ -194,6 +194,7 @@ type Confirm struct {
 	Balances string // address of the same page with balances; empty if it has them already
 	Note     string // why some of the balances are missing; empty if none is
 	Cancel   *Form
+	Phone    string // last digits of the number to which the button sends a code; empty if it sends none
 }
 
 // Code asks for a second factor: a passkey, a code in a message, or the code of an authenticator.
@@ -210,10 +211,16 @@ type Code struct {
 	Options string // options for the browser's passkeys, in JSON
 	Phone   string // last digits of the number to which codes are sent
 	Send    *Form  // sends the first code; nil if it was sent or if this way needs none
-	Resend  *Form  // sends another code
+	Resend  *Form  // sends the code again
 	Others  []Link // other ways to confirm
 	Cancel  *Form
 	Leave   *Link // the way back, if there is no payment to cancel
+
+	Until        string // the time at which the code that was sent ends
+	Wait         int    // seconds until Send or Resend works
+	Limit        string // why they will not work soon
+	Exhausted    bool   // they will not work any more
+	OtherAccount string // address of the choice of accounts; empty if there is no need
 }
 
 // NewPasskey is the page on which the browser makes a passkey.

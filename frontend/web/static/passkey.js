@@ -84,6 +84,23 @@
   addEventListener("pagehide", () => show(false));
 })();
 
+// The button that asks for a message counts down until the bank will send one. Timers stop while a phone shows its messages, so
+// it goes by the clock.
+(() => {
+  const button = document.querySelector("button[data-wait]");
+  if (!button) return;
+  const counter = button.querySelector("[data-text]");
+  const wait = Number(button.dataset.wait);
+  const end = Date.now() + 1000 * wait;
+  function tick() {
+    const left = Math.ceil((end - Date.now()) / 1000);
+    button.disabled = left > 0 && left <= wait; // more is left only if the clock was set back
+    counter.textContent = button.disabled ? counter.dataset.text.replace("#", left) : "";
+    if (button.disabled) setTimeout(tick, 250);
+  }
+  tick();
+})();
+
 // A page that has shown the QR code asks whether the phone has paid, for as long as somebody can see it.
 (() => {
   const link = document.querySelector(".scan a");
