@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"strconv"
-	"time"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
@@ -122,7 +121,7 @@ func (o *order) instant(s *scanner, field uint32, name string, into *int64) erro
 	if err := o.text(s, field, name, timeMax, &text); err != nil {
 		return err
 	}
-	at, err := time.Parse(time.RFC3339, text)
+	at, err := parseTime(text)
 	if err != nil {
 		return badField(name, want)
 	}

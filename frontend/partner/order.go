@@ -301,7 +301,7 @@ func (o *order) checkExpiry(now journal.Millis) error {
 		o.expires = now + journal.Millis(expiresAfter/time.Millisecond)
 		return nil
 	}
-	at, err := time.Parse(time.RFC3339, o.expiresAt)
+	at, err := parseTime(o.expiresAt)
 	if err != nil {
 		return badField("expiresAt", "is not an RFC 3339 time such as 2026-11-11T10:00:00Z")
 	}
@@ -311,6 +311,16 @@ func (o *order) checkExpiry(now journal.Millis) error {
 		return badField("expiresAt", "is more than 24 hours away; by the bank's clock it is %s", appendTime(nil, now))
 	}
 	return nil
+}
+
+// parseTime reads a time of RFC 3339. It also takes the offsets +0800 and +08 of ISO 8601, which strftime, Java and PostgreSQL write.
+func parseTime(text string) (at time.Time, err error) {
+	for _, layout := range [...]string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07"} {
+		if at, err = time.Parse(layout, text); err == nil {
+			break
+		}
+	}
+	return at, err
 }
 
 // offset returns the bank's offset from UTC at a time of day.

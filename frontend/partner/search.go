@@ -167,7 +167,7 @@ func (s *searchRequest) time(name string, otherwise journal.Millis) (journal.Mil
 	if text == "" {
 		return otherwise, nil
 	}
-	at, err := time.Parse(time.RFC3339, strings.ReplaceAll(text, " ", "+")) // the plus of an offset is seldom encoded
+	at, err := parseTime(strings.ReplaceAll(text, " ", "+")) // the plus of an offset is seldom encoded
 	if err != nil {
 		return 0, badField(name, "%.40q is not an RFC 3339 time such as 2026-11-11T10:00:00Z", text)
 	}
