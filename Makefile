@@ -116,7 +116,7 @@ lint: go-version
 	$(IDLE) $(GO) vet -tags $(TAGS) ./...
 	$(IDLE) $(TOOL) staticcheck -tags $(TAGS) ./...
 
-generated:
+generated: build
 	$(call tier,generated)
 
 # The password hash as it is built for all other machines than linux/amd64.

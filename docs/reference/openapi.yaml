@@ -6,6 +6,7 @@ info:
   description: |
     HTTPS with mutual TLS 1.3. The client certificate names the partner. Shapes follow the Berlin Group's NextGenPSD2
     XS2A 1.3 payment initiation (a subset). Guides with examples are docs/partner-guide.md and docs/mandates.md.
+    Later versions may add fields to answers and webhooks; ignore those that you do not know.
   license:
     name: Apache-2.0
     identifier: Apache-2.0
@@ -64,7 +65,7 @@ paths:
   /v1/payments/domestic-transfers:
     post:
       operationId: createPayment
-      summary: Create a payment that a customer will confirm at the bank.
+      summary: Create a payment that a customer will confirm at the bank. Needs an Idempotency-Key.
       parameters:
         - $ref: '#/components/parameters/RequestID'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -126,7 +127,7 @@ paths:
               schema:
                 anyOf:
                   - $ref: '#/components/schemas/Details'
-                  - $ref: '#/components/schemas/Created'
+                  - $ref: '#/components/schemas/PaymentState'
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -154,7 +155,7 @@ paths:
                   reason: {$ref: '#/components/schemas/Reason'}
                   version: {$ref: '#/components/schemas/Version'}
                   _links: {$ref: '#/components/schemas/Links'}
-                additionalProperties: false
+                additionalProperties: true
         '204':
           description: Cancelled, now or before.
           headers:
@@ -192,7 +193,7 @@ paths:
                   transactionStatus: {$ref: '#/components/schemas/TransactionStatus'}
                   reason: {$ref: '#/components/schemas/Reason'}
                   version: {$ref: '#/components/schemas/Version'}
-                additionalProperties: false
+                additionalProperties: true
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -226,7 +227,7 @@ paths:
                 required: [scaStatus]
                 properties:
                   scaStatus: {type: string, enum: [received, finalised, failed]}
-                additionalProperties: false
+                additionalProperties: true
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -237,7 +238,7 @@ paths:
   /v1/mandates:
     post:
       operationId: createMandate
-      summary: Create a mandate to which a customer will consent at the bank.
+      summary: Create a mandate to which a customer will consent at the bank. Needs an Idempotency-Key.
       parameters:
         - $ref: '#/components/parameters/RequestID'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -388,7 +389,7 @@ paths:
       - $ref: '#/components/parameters/RequestID'
     post:
       operationId: createDebit
-      summary: Debit the customer's account under a mandate, and wait for the outcome.
+      summary: Debit the customer's account under a mandate, and wait for the outcome. Needs an Idempotency-Key.
       parameters:
         - $ref: '#/components/parameters/ExpressKey'
         - $ref: '#/components/parameters/ExpressNotificationURI'
@@ -434,7 +435,7 @@ paths:
       - $ref: '#/components/parameters/RequestID'
     post:
       operationId: createRefund
-      summary: Return all or part of a settled payment or debit, and wait for the outcome.
+      summary: Return all or part of a settled payment or debit, and wait for the outcome. Needs an Idempotency-Key.
       parameters:
         - $ref: '#/components/parameters/ExpressKey'
         - $ref: '#/components/parameters/ExpressNotificationURI'
@@ -479,7 +480,7 @@ paths:
       - $ref: '#/components/parameters/RequestID'
     post:
       operationId: noticeCampaign
-      summary: Announce a sale, and learn which rate the bank grants for each of its steps.
+      summary: Announce a sale, and learn which rate the bank grants for each of its steps. Needs an Idempotency-Key.
       description: After a 503 the notice may have been recorded; repeat it with the same key. 409 means too many open campaigns.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -626,8 +627,8 @@ paths:
                       properties:
                         algorithm: {type: string, const: ed25519}
                         key: {type: string, pattern: '^whpk_[A-Za-z0-9+/]{43}=$'}
-                      additionalProperties: false
-                additionalProperties: false
+                      additionalProperties: true
+                additionalProperties: true
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '429': {$ref: '#/components/responses/Refused'}
@@ -723,7 +724,7 @@ paths:
                   verdict: {type: string, enum: [good, degraded, failing, unknown], description: "The bank's own verdict, from the outcomes of all partners' payments. Decide by status."}
                   cause: {type: string, description: "What the verdict names first, such as none or core-slow. Later versions may add causes."}
                   asOf: {$ref: '#/components/schemas/Time'}
-                additionalProperties: false
+                additionalProperties: true
         '400': {$ref: '#/components/responses/BadRequest'}
         '431': {$ref: '#/components/responses/Problem'}
         '500': {$ref: '#/components/responses/Problem'}
@@ -757,9 +758,9 @@ paths:
                         start: {$ref: '#/components/schemas/Time'}
                         end: {$ref: '#/components/schemas/Time'}
                         summary: {type: string, maxLength: 140}
-                      additionalProperties: false
+                      additionalProperties: true
                   asOf: {$ref: '#/components/schemas/Time'}
-                additionalProperties: false
+                additionalProperties: true
         '400': {$ref: '#/components/responses/BadRequest'}
         '431': {$ref: '#/components/responses/Problem'}
         '500': {$ref: '#/components/responses/Problem'}
@@ -806,6 +807,7 @@ webhooks:
   payment:
     post:
       operationId: paymentChanged
+      tags: [webhooks]
       summary: A payment has changed. Sent to the payment's TPP-Notification-URI, signed as Standard Webhooks v1a (Ed25519), and v1 for a partner with a secret. Such a partner can choose to get only v1.
       description: A debit or refund that ends within 3 seconds gets no webhook, because the answer has its outcome.
       parameters:
@@ -824,6 +826,7 @@ webhooks:
   mandate:
     post:
       operationId: mandateChanged
+      tags: [webhooks]
       summary: A mandate's status has changed. Sent to the mandate's TPP-Notification-URI, and signed like a payment's webhook.
       parameters:
         - $ref: '#/components/parameters/WebhookID'
@@ -989,10 +992,11 @@ components:
             anyOf:
               - $ref: '#/components/schemas/ExpressDetails'
               - $ref: '#/components/schemas/ExpressState'
+  # Each object of an answer says additionalProperties: true. Without that, generated clients in Java and Go refuse a new field.
   schemas:
     Date: {type: string, format: date, description: A day in the bank's time zone.}
     UUID: {type: string, pattern: '^[0-9A-Fa-f]{8}-[0-9A-Fa-f]{4}-[0-9A-Fa-f]{4}-[0-9A-Fa-f]{4}-[0-9A-Fa-f]{12}$'}
-    Time: {type: string, format: date-time, pattern: 'Z$'}
+    Time: {type: string, format: date-time, description: 'In UTC, written with Z.'}
     Version:
       type: integer
       minimum: 0
@@ -1013,6 +1017,7 @@ components:
     Amount:
       type: object
       required: [currency, amount]
+      additionalProperties: true
       properties:
         currency: {$ref: '#/components/schemas/Currency'}
         amount: {$ref: '#/components/schemas/Decimal'}
@@ -1026,6 +1031,7 @@ components:
         Either an IBAN, or any other identification. Without both, either bban or pan. A debtor's is a number of up to 19 digits, or an
         IBAN that the bank has registered for an account in the amount's currency.
       type: object
+      additionalProperties: true
       properties:
         iban: {type: string, maxLength: 42}
         other:
@@ -1033,15 +1039,11 @@ components:
             - $ref: '#/components/schemas/AccountID'
             - type: object
               required: [identification]
+              additionalProperties: true
               properties: {identification: {$ref: '#/components/schemas/AccountID'}}
         bban: {type: string}
         pan: {type: string}
         currency: {$ref: '#/components/schemas/Currency', description: 'That of the amount, or XXX.'}
-      anyOf:
-        - required: [iban]
-        - required: [other]
-        - required: [bban]
-        - required: [pan]
     AccountID: {type: string, maxLength: 34, pattern: '^[A-Za-z0-9-]+$'}
     EndToEndID: {type: string, minLength: 1, maxLength: 35, default: NOTPROVIDED}
     ExecutionDate: {type: string, format: date, description: Today by the bank's calendar.}
@@ -1077,7 +1079,7 @@ components:
       type: object
       required: [href]
       properties: {href: {type: string}}
-      additionalProperties: false
+      additionalProperties: true
     Links:
       type: object
       required: [self, status, scaStatus]
@@ -1086,16 +1088,29 @@ components:
         self: {$ref: '#/components/schemas/Link'}
         status: {$ref: '#/components/schemas/Link'}
         scaStatus: {$ref: '#/components/schemas/Link'}
-      additionalProperties: false
+      additionalProperties: true
     Created:
       type: object
       required: [paymentId, transactionStatus, version, _links]
       properties:
         paymentId: {$ref: '#/components/schemas/UUID'}
         transactionStatus: {type: string, enum: [RCVD, PDNG]}
+        reason: {$ref: '#/components/schemas/Reason'}
         version: {$ref: '#/components/schemas/Version'}
         _links: {$ref: '#/components/schemas/Links'}
-      additionalProperties: false
+      additionalProperties: true
+    # A generated Go client takes the first schema of an anyOf that fits, by the alphabet. So this name must come after Details.
+    PaymentState:
+      type: object
+      description: A payment without details, because its creation is not certain yet, or a restore has lost them.
+      required: [paymentId, transactionStatus, version, _links]
+      properties:
+        paymentId: {$ref: '#/components/schemas/UUID'}
+        transactionStatus: {$ref: '#/components/schemas/TransactionStatus'}
+        reason: {$ref: '#/components/schemas/Reason'}
+        version: {$ref: '#/components/schemas/Version'}
+        _links: {$ref: '#/components/schemas/Links'}
+      additionalProperties: true
     Details:
       type: object
       required: [paymentId, transactionStatus, version, endToEndIdentification, instructedAmount, creditorAccount, creditorName, createdAt, expiresAt, changedAt, _links]
@@ -1116,7 +1131,7 @@ components:
         expiresAt: {$ref: '#/components/schemas/Time'}
         changedAt: {$ref: '#/components/schemas/Time'}
         _links: {$ref: '#/components/schemas/Links'}
-      additionalProperties: false
+      additionalProperties: true
     Matches:
       type: object
       required: [payments]
@@ -1138,8 +1153,8 @@ components:
           type: object
           required: [next]
           properties: {next: {$ref: '#/components/schemas/Link'}}
-          additionalProperties: false
-      additionalProperties: false
+          additionalProperties: true
+      additionalProperties: true
     LostPayment:
       type: object
       description: The core's file names it, and a restore has lost its details.
@@ -1147,10 +1162,10 @@ components:
       properties:
         paymentId: {$ref: '#/components/schemas/UUID'}
         transactionStatus: {type: string, enum: [PDNG, ACSC, RJCT]}
-        reason: {type: string, enum: [restored, declined, reversed, resolved-by-operator]}
-        version: {type: integer, anyOf: [{const: 0, description: "It is PDNG."}, {minimum: 1, description: "It has ended."}]}
+        reason: {description: Reasons may be added., anyOf: [{type: string, enum: [restored, declined, reversed, resolved-by-operator]}, {type: string}]}
+        version: {anyOf: [{type: integer, const: 0, description: "It is PDNG."}, {type: integer, minimum: 1, description: "It has ended."}]}
         _links: {anyOf: [{$ref: '#/components/schemas/Links'}, {$ref: '#/components/schemas/ExpressLinks'}]}
-      additionalProperties: false
+      additionalProperties: true
     Notification:
       type: object
       required: [type, timestamp, data]
@@ -1169,11 +1184,13 @@ components:
             instructedAmount: {$ref: '#/components/schemas/Amount'}
             mandateId: {$ref: '#/components/schemas/UUID', description: Of a debit.}
             originalPaymentId: {$ref: '#/components/schemas/UUID', description: Of a refund.}
-          additionalProperties: false
-      additionalProperties: false
+          additionalProperties: true
+      additionalProperties: true
     MandateStatus:
       type: string
       enum: [AWAU, AUTH, RJCT, CANC, EXPD, PDNG]
+      # In Go, these constants share a package with those of TransactionStatus.
+      x-enum-varnames: [MANDATE_AWAU, MANDATE_AUTH, MANDATE_RJCT, MANDATE_CANC, MANDATE_EXPD, MANDATE_PDNG]
       description: AWAU awaits consent or activation, AUTH in force, RJCT declined, CANC revoked, EXPD expired, PDNG it is not certain yet that it was created.
     Party: {type: string, enum: [customer, partner, bank], description: Who has declined or revoked the mandate.}
     Period: {type: string, enum: [day, week, month]}
@@ -1221,7 +1238,7 @@ components:
         scaRedirect: {$ref: '#/components/schemas/Link', description: While it is AWAU.}
         debits: {$ref: '#/components/schemas/Link', description: While it is AUTH.}
         self: {$ref: '#/components/schemas/Link'}
-      additionalProperties: false
+      additionalProperties: true
     MandateState:
       type: object
       required: [mandateId, status, version, _links]
@@ -1231,7 +1248,7 @@ components:
         endedBy: {$ref: '#/components/schemas/Party'}
         version: {$ref: '#/components/schemas/Version'}
         _links: {$ref: '#/components/schemas/MandateLinks'}
-      additionalProperties: false
+      additionalProperties: true
     Mandate:
       type: object
       required: [mandateId, status, version, creditorAccount, creditorName, validTo, maximumIndividualAmount, periodicLimits, createdAt, changedAt, _links]
@@ -1257,7 +1274,7 @@ components:
         createdAt: {$ref: '#/components/schemas/Time'}
         changedAt: {$ref: '#/components/schemas/Time'}
         _links: {$ref: '#/components/schemas/MandateLinks'}
-      additionalProperties: false
+      additionalProperties: true
     LimitState:
       type: object
       required: [period, alignment, currency, amount]
@@ -1275,8 +1292,8 @@ components:
             to: {$ref: '#/components/schemas/Date'}
             limit: {$ref: '#/components/schemas/Decimal', description: Less than amount in a period that is pro-rated.}
             remaining: {$ref: '#/components/schemas/Decimal'}
-          additionalProperties: false
-      additionalProperties: false
+          additionalProperties: true
+      additionalProperties: true
     MandateNotification:
       type: object
       required: [type, timestamp, data]
@@ -1290,8 +1307,8 @@ components:
             mandateId: {$ref: '#/components/schemas/UUID'}
             status: {$ref: '#/components/schemas/MandateStatus'}
             version: {$ref: '#/components/schemas/Version'}
-          additionalProperties: false
-      additionalProperties: false
+          additionalProperties: true
+      additionalProperties: true
     Debit:
       type: object
       description: >
@@ -1329,7 +1346,7 @@ components:
       properties:
         self: {$ref: '#/components/schemas/Link'}
         status: {$ref: '#/components/schemas/Link'}
-      additionalProperties: false
+      additionalProperties: true
     ExpressState:
       type: object
       required: [paymentId, transactionStatus, version, _links]
@@ -1339,7 +1356,7 @@ components:
         reason: {$ref: '#/components/schemas/Reason'}
         version: {$ref: '#/components/schemas/Version'}
         _links: {$ref: '#/components/schemas/ExpressLinks'}
-      additionalProperties: false
+      additionalProperties: true
     ExpressDetails:
       type: object
       required: [paymentId, transactionStatus, version, endToEndIdentification, instructedAmount, creditorAccount, creditorName, createdAt, changedAt, _links]
@@ -1359,7 +1376,7 @@ components:
         createdAt: {$ref: '#/components/schemas/Time'}
         changedAt: {$ref: '#/components/schemas/Time'}
         _links: {$ref: '#/components/schemas/ExpressLinks'}
-      additionalProperties: false
+      additionalProperties: true
     Standing:
       type: object
       required: [state]
@@ -1380,17 +1397,19 @@ components:
         tooLate: {type: boolean, description: 'With over: the turn would leave no time to pay before the payment expires.'}
         open: {type: string, description: 'The address to open now, relative to this one.'}
         lookAgainSeconds: {type: integer, minimum: 1, description: Asking sooner changes nothing.}
-      additionalProperties: false
+      additionalProperties: true
     ReportMonth: {type: string, pattern: '^[0-9]{4}-(0[1-9]|1[0-2])$', description: "A month in the bank's time zone."}
     ReportPartner:
       type: object
       required: [id, name]
+      additionalProperties: true
       properties: {id: {type: integer, minimum: 1}, name: {type: string, description: "As it is registered now."}}
     ReportRate: {type: [number, 'null'], minimum: 0, maximum: 1, description: "null if there is nothing to divide by."}
     ReportOutcomes:
       type: object
       description: A payment is counted when it is created, and again when it ends, which may be in a later period.
       required: [created, ended, settled, technical, heldUp, business, abandoned, successRate, bankSuccessRate, refusals]
+      additionalProperties: true
       properties:
         created: {type: integer}
         ended: {type: integer, description: "The sum of the five groups that follow."}
@@ -1406,16 +1425,18 @@ components:
       type: object
       description: A number, and its parts by channel.
       required: [count, redirect, debit, refund]
+      additionalProperties: true
       properties: {count: {type: integer}, redirect: {type: integer}, debit: {type: integer}, refund: {type: integer}}
     ReportBounds:
       type: object
       required: [aboveMs, atMostMs]
+      additionalProperties: true
       properties: {aboveMs: {type: integer}, atMostMs: {type: [integer, 'null'], description: "null: no upper bound."}}
     ReportAvailability:
       type: object
       description: Minutes of the whole bank, from when counting began. A minute without a record counts as unavailable five minutes after its end.
       required: [openMinutes, busyMinutes, unavailableMinutes, plannedMinutes, unrecordedMinutes, rate]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         openMinutes: {type: integer}
         busyMinutes: {type: integer}
@@ -1426,22 +1447,24 @@ components:
     ReportVolume:
       type: object
       required: [askedTps, grantedTps, asked, granted, offered, settled]
+      additionalProperties: true
       properties:
         askedTps: {type: integer}
         grantedTps: {type: integer}
-        asked: {type: integer, description: "Payments: the rate times the duration."}
-        granted: {type: integer}
-        offered: {type: integer, description: "All of the partner's payments in that time, refused ones included."}
-        settled: {type: integer}
+        asked: {type: integer, format: int64, description: "Payments: the rate times the duration."}
+        granted: {type: integer, format: int64}
+        offered: {type: integer, format: int64, description: "All of the partner's payments in that time, refused ones included."}
+        settled: {type: integer, format: int64}
     ReportPeak:
       type: object
       required: [minute, count]
+      additionalProperties: true
       properties: {minute: {type: string, format: date-time}, count: {type: integer, minimum: 1}}
     ReportAmounts:
       type: object
       description: The sums of the month's daily statements in one currency. refund is negative, and net is the sum of the other four.
       required: [currency, redirect, debit, refund, corrections, net]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         partner: {$ref: '#/components/schemas/ReportPartner'}
         currency: {type: string}
@@ -1454,7 +1477,7 @@ components:
     Statement:
       type: object
       required: [date, status, final, from, lines, totals, lineCount]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         date: {type: string, format: date}
         status: {enum: [open, final, incomplete]}
@@ -1469,7 +1492,7 @@ components:
           items:
             type: object
             required: [partnerId, time, paymentId, kind, status, correction, currency, amount, net, payeeAccount]
-            additionalProperties: false
+            additionalProperties: true
             properties:
               partnerId: {type: integer}
               time: {type: string, format: date-time}
@@ -1491,7 +1514,7 @@ components:
           items:
             type: object
             required: [currency, redirect, debit, refund, corrections, net, inDoubt]
-            additionalProperties: false
+            additionalProperties: true
             properties:
               currency: {type: string}
               redirect: {$ref: '#/components/schemas/StatementSum'}
@@ -1504,12 +1527,12 @@ components:
     StatementSum:
       type: object
       required: [count, amount]
-      additionalProperties: false
+      additionalProperties: true
       properties: {count: {type: integer}, amount: {$ref: '#/components/schemas/SignedAmount'}}
     Report:
       type: object
       required: [month, bank, from, to, closed, countedSince, total, causes, channels, days, refusals, latency, availability]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         month: {$ref: '#/components/schemas/ReportMonth'}
         bank: {type: string}
@@ -1522,6 +1545,7 @@ components:
         denials:
           type: object
           description: What the bank's risk check has denied. Passkeys belong to no partner.
+          additionalProperties: true
           properties: {payments: {type: integer}, debits: {type: integer}, consents: {type: integer}, passkeys: {type: integer}}
         amountsSince: {type: string, format: date-time, description: "When the daily statements began, which the amounts come from."}
         amounts: {type: array, items: {$ref: '#/components/schemas/ReportAmounts'}}
@@ -1530,44 +1554,50 @@ components:
         causes:
           type: array
           items:
-            allOf: [{$ref: '#/components/schemas/ReportCount'}]
-            required: [cause, group]
-            properties:
-              cause:
-                enum: [settled, not-sent, core-unavailable, reversed, ended-by-operator, left-in-line, left-after-refusal, declined, over-limit,
-                  mandate-not-in-force, customer-blocked, risk-denied, not-refundable, expired, cancelled-by-customer, cancelled-by-partner]
-              group: {enum: [settled, technical, held-up, business, abandoned]}
+            additionalProperties: true
+            allOf:
+              - $ref: '#/components/schemas/ReportCount'
+              - required: [cause, group]
+                properties:
+                  cause:
+                    enum: [settled, not-sent, core-unavailable, reversed, ended-by-operator, left-in-line, left-after-refusal, declined, over-limit,
+                      mandate-not-in-force, customer-blocked, risk-denied, not-refundable, expired, cancelled-by-customer, cancelled-by-partner]
+                  group: {enum: [settled, technical, held-up, business, abandoned]}
         channels:
           type: array
-          items: {allOf: [{$ref: '#/components/schemas/ReportOutcomes'}], required: [channel], properties: {channel: {enum: [redirect, debit, refund]}}}
+          items: {additionalProperties: true, allOf: [{$ref: '#/components/schemas/ReportOutcomes'}, {required: [channel], properties: {channel: {enum: [redirect, debit, refund]}}}]}
         days:
           type: array
           description: From the first day that was counted, until asOf.
           items:
-            allOf: [{$ref: '#/components/schemas/ReportOutcomes'}]
-            required: [date, availability]
-            properties: {date: {type: string, format: date}, availability: {$ref: '#/components/schemas/ReportAvailability'}}
+            additionalProperties: true
+            allOf:
+              - $ref: '#/components/schemas/ReportOutcomes'
+              - required: [date, availability]
+                properties: {date: {type: string, format: date}, availability: {$ref: '#/components/schemas/ReportAvailability'}}
         refusals:
           type: object
           required: [count, notCreated, reasons]
+          additionalProperties: true
           properties:
             count: {type: integer}
             notCreated: {type: integer, description: "Part of count: requests for a new payment."}
             reasons:
               type: array
-              items: {allOf: [{$ref: '#/components/schemas/ReportCount'}], required: [reason], properties: {reason: {enum: [busy, sign-in, unavailable, quota, closed]}}}
+              items: {additionalProperties: true, allOf: [{$ref: '#/components/schemas/ReportCount'}, {required: [reason], properties: {reason: {enum: [busy, sign-in, unavailable, quota, closed]}}}]}
         latency:
           type: object
           description: From a payment's grant to its end.
           required: [count, meanMs, percentiles, buckets]
+          additionalProperties: true
           properties:
             count: {type: integer}
             meanMs: {type: [number, 'null']}
             percentiles:
               type: array
               description: The bounds of the buckets in which the 50th, 90th, 99th and 99.9th percentile lie. Empty if count is 0.
-              items: {allOf: [{$ref: '#/components/schemas/ReportBounds'}], required: [percentile], properties: {percentile: {type: number}}}
-            buckets: {type: array, items: {allOf: [{$ref: '#/components/schemas/ReportBounds'}], required: [count], properties: {count: {type: integer}}}}
+              items: {additionalProperties: true, allOf: [{$ref: '#/components/schemas/ReportBounds'}, {required: [percentile], properties: {percentile: {type: number}}}]}
+            buckets: {type: array, items: {additionalProperties: true, allOf: [{$ref: '#/components/schemas/ReportBounds'}, {required: [count], properties: {count: {type: integer}}}]}}
         availability: {$ref: '#/components/schemas/ReportAvailability'}
         peakOffered: {$ref: '#/components/schemas/ReportPeak', description: "The minute with the most requests for a new payment, refused ones included."}
         peakSettled: {$ref: '#/components/schemas/ReportPeak', description: "The minute in which most payments settled."}
@@ -1575,6 +1605,7 @@ components:
           type: array
           description: Those that ran, and ended in this month. Their rates are those of the highest step.
           items:
+            additionalProperties: true
             allOf:
               - $ref: '#/components/schemas/ReportVolume'
               - type: object
@@ -1582,13 +1613,14 @@ components:
                 properties:
                   id: {type: string}
                   name: {type: string}
-                  partner: {type: object, required: [id, name], properties: {id: {type: integer}, name: {type: string}}}
+                  partner: {type: object, required: [id, name], additionalProperties: true, properties: {id: {type: integer}, name: {type: string}}}
                   status: {type: string, enum: [PROPOSED, ACCEPTED, PARTIAL, REJECTED, CANCELLED]}
                   start: {type: string, format: date-time}
                   end: {type: string, format: date-time, description: "Or its cancellation."}
                   steps:
                     type: array
                     items:
+                      additionalProperties: true
                       allOf:
                         - $ref: '#/components/schemas/ReportVolume'
                         - {type: object, required: [from], properties: {from: {type: string, format: date-time}}}
@@ -1596,12 +1628,13 @@ components:
           type: object
           description: The day on which most payments were created.
           required: [date]
+          additionalProperties: true
           properties:
             date: {type: string, format: date}
             hours:
               type: array
               description: Left out after 62 days.
-              items: {allOf: [{$ref: '#/components/schemas/ReportOutcomes'}], required: [start], properties: {start: {type: string, format: date-time}}}
+              items: {additionalProperties: true, allOf: [{$ref: '#/components/schemas/ReportOutcomes'}, {required: [start], properties: {start: {type: string, format: date-time}}}]}
     Notice:
       type: object
       required: [name, start, end, expectedTps]
@@ -1629,7 +1662,7 @@ components:
         properties:
           from: {type: string, format: date-time}
           tps: {type: integer, minimum: 0}
-        additionalProperties: false
+        additionalProperties: true
     Campaign:
       type: object
       required: [campaignId, status, name, start, end, expectedMandateShare, expectedTps, grantedTps, offered, settled, createdAt, _links]
@@ -1655,7 +1688,7 @@ components:
             properties:
               start: {type: string, format: date-time}
               end: {type: string, format: date-time}
-            additionalProperties: false
+            additionalProperties: true
         offered: {type: integer, minimum: 0, description: 'Payments that the partner has asked for during the campaign, refused ones included.'}
         settled: {type: integer, minimum: 0}
         createdAt: {type: string, format: date-time}
@@ -1663,15 +1696,16 @@ components:
         _links:
           type: object
           required: [self]
+          additionalProperties: true
           properties:
             self: {$ref: '#/components/schemas/Link'}
-      additionalProperties: false
+      additionalProperties: true
     Campaigns:
       type: object
       required: [campaigns]
       properties:
         campaigns: {type: array, maxItems: 100, items: {$ref: '#/components/schemas/Campaign'}}
-      additionalProperties: false
+      additionalProperties: true
     Capacity:
       type: object
       required: [advice, grantedTps, recentTps, expectedWaitSeconds, stale, asOf]
@@ -1692,14 +1726,14 @@ components:
           properties:
             redirect: {type: [number, 'null'], minimum: 0}
             express: {type: [number, 'null'], minimum: 0}
-          additionalProperties: false
+          additionalProperties: true
         nextChange:
           type: object
           required: [at, grantedTps]
           properties:
             at: {type: string, format: date-time}
             grantedTps: {type: integer, minimum: 0}
-          additionalProperties: false
+          additionalProperties: true
         outage:
           type: object
           description: The outage that is in progress, or else the next announced one.
@@ -1707,11 +1741,11 @@ components:
           properties:
             start: {type: string, format: date-time}
             end: {type: string, format: date-time}
-          additionalProperties: false
+          additionalProperties: true
         stale: {type: boolean, description: 'The node has no leader, or its figures are more than two seconds old. The advice is then never open.'}
         ageMs: {type: integer, minimum: 0, description: How old the figures are; absent if there are none.}
         asOf: {type: string, format: date-time}
-      additionalProperties: false
+      additionalProperties: true
     Problem:
       type: object
       description: A problem document (RFC 9457).
@@ -1730,4 +1764,4 @@ components:
         detail: {type: string}
         requestId: {$ref: '#/components/schemas/RequestID'}
         reference: {type: string, pattern: '^[0-9A-Z]{5}-[0-9A-Z]{5}$', description: 'After a 429, 500 or 503: what the bank explains the answer by.'}
-      additionalProperties: false
+      additionalProperties: true

@@ -654,7 +654,11 @@ func (h *fixture) asked(address string) (s placeJSON, status int) {
 }
 
 var openAPI = sync.OnceValues(func() (*openapi3.T, error) {
-	return openapi3.NewLoader().LoadFromFile("../../docs/reference/openapi.yaml")
+	spec, err := openapi3.NewLoader().LoadFromFile("../../docs/reference/openapi.yaml")
+	if err == nil { // clients must accept a field that is not documented, but the bank must send none
+		spec.Components.Schemas["Standing"].Value.WithoutAdditionalProperties()
+	}
+	return spec, err
 })
 
 // heard reads an answer to an API client.

@@ -42,6 +42,7 @@ func newContract(t *testing.T) *contract {
 	if !spec.IsOpenAPI31OrLater() {
 		t.Fatal("the document is not OpenAPI 3.1")
 	}
+	closeAnswers(t, spec)
 	return &contract{t: t, spec: spec, seen: map[string]bool{}}
 }
 
