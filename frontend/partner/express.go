@@ -66,12 +66,19 @@ func readExpress(body []byte, route *expressRoute, now journal.Millis, offset jo
 // it may be the repeat of one that was charged, which only the leader knows.
 func (a *API) express(route *expressRoute) partnerHandler {
 	return func(ctx *fasthttp.RequestCtx, p *partner) {
-		x, ok := a.expressRequest(ctx, p, route)
+		x, reordered, ok := a.expressRequest(ctx, p, route)
 		if !ok {
 			return
 		}
 		x.Check = a.riskCheck(&x)
 		res, err := a.mandates.Express(x)
+		// The journal compares the joined remittance text, and the first call may have had its fields in another order.
+		for _, text := range reordered {
+			if err == nil && res.Verdict == journal.KeyConflict {
+				x.Remittance = text
+				res, err = a.mandates.Express(x)
+			}
+		}
 		switch {
 		case errors.Is(err, cluster.ErrNoRefunds):
 			a.problem(ctx, problemNoRefunds)
@@ -103,13 +110,13 @@ func (a *API) express(route *expressRoute) partnerHandler {
 const expiredDetail = "expiresAt: has passed; by the bank's clock it is %s. This call did nothing; " +
 	"GET " + pathSearch + " with its idempotency key tells whether an earlier one did"
 
-// expressRequest reads a request. If something is wrong with it, it answers and reports false.
-func (a *API) expressRequest(ctx *fasthttp.RequestCtx, p *partner, route *expressRoute) (x cluster.ExpressRequest, ok bool) {
+// expressRequest reads a request, and its reorderedRemittances. If something is wrong with it, it answers and reports false.
+func (a *API) expressRequest(ctx *fasthttp.RequestCtx, p *partner, route *expressRoute) (x cluster.ExpressRequest, reordered []string, ok bool) {
 	if x.Parent, ok = a.pathID(ctx, "id", route.unknown); !ok {
-		return x, false
+		return x, nil, false
 	}
 	if x.Key, ok = a.idempotencyKey(ctx); !ok {
-		return x, false
+		return x, nil, false
 	}
 	now := a.timeOfDay()
 	o, err := readExpress(ctx.PostBody(), route, now, a.offset(now))
@@ -122,11 +129,11 @@ func (a *API) expressRequest(ctx *fasthttp.RequestCtx, p *partner, route *expres
 	}
 	if err != nil {
 		a.badRequest(ctx, err)
-		return x, false
+		return x, nil, false
 	}
 	x.Partner, x.Refund = p.id, route == refunds
 	x.Amount, x.EndToEndID, x.Remittance = journal.Money{Minor: o.minor, Currency: o.currency}, o.endToEndID, o.remittance
-	return x, true
+	return x, o.reorderedRemittances(), true
 }
 
 // isExpress reports whether a request that was not routed asks for a debit or refund.

@@ -224,3 +224,27 @@ func FuzzReadExpress(f *testing.F) {
 		}
 	})
 }
+
+func TestADebitOrRefundRepeatedWithItsFieldsInAnotherOrderGetsTheFirstAnswer(t *testing.T) {
+	const (
+		lines      = `"remittanceInformationUnstructuredArray":["a","b"]`
+		reference  = `"remittanceInformationStructured":"c"`
+		references = `"remittanceInformationStructuredArray":[{"reference":"d"}]`
+		amount     = `{ "instructedAmount": {"amount": "1", "currency": "\u0043NY"} }`
+	)
+	h := newPatientFixture(t)
+	mandate := h.link(termsJSON)
+	for _, path := range []string{debitsOf(mandate), refundsOf(h.debit(mandate, "100", "ACSC"))} {
+		id := h.stands(h.call("POST", path, with(refundJSON("1"), lines+","+reference+","+references)), "ACSC")
+		f := func(members string, status int, want string) {
+			t.Helper()
+			has(t, h.call("POST", path, with(amount, members)), status, want)
+		}
+		f(lines+","+reference+","+references, 201, id)
+		f(reference+","+references+","+lines, 201, id)
+		f(references+","+reference+","+lines, 201, id)
+		f(reference+","+lines, 422, "IDEMPOTENCY_CONFLICT")
+		f(reference+","+references+`,"remittanceInformationUnstructuredArray":["b","a"]`, 422, "IDEMPOTENCY_CONFLICT")
+		expect(t, h.call("POST", path, with(refundJSON("2"), reference+","+references+","+lines)), 422, "IDEMPOTENCY_CONFLICT")
+	}
+}

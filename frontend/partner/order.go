@@ -44,9 +44,10 @@ type order struct {
 	expiresAt         string
 	expires           journal.Millis
 	executionDate     journal.Day
-	overdue           bool      // executionDate is over, so the request can only be a repeat
-	moreRemittance    []string  // from the other fields for remittance information
-	accountCurrencies [2]string // of creditorAccount and debtorAccount, where they have one
+	overdue           bool              // executionDate is over, so the request can only be a repeat
+	unstructured      string            // remittance before the other fields were joined to it
+	moreRemittance    []remittanceField // the other fields for remittance information, in the order of the body
+	accountCurrencies [2]string         // of creditorAccount and debtorAccount, where they have one
 }
 
 // The fields of an order, as bits of order.seen. Each may occur once.
