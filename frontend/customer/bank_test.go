@@ -367,6 +367,11 @@ var wayOn = regexp.MustCompile(`(?s)<main.*(<a href="[^"#]|<a class="[a-z]+" hre
 func (v *browser) check(p page) {
 	t := v.h.t
 	t.Helper()
+	polls := strings.Contains(p.body, `class="hint pause"`)
+	takenOver := strings.Contains(p.body, `data-poll="`+html.EscapeString(string(p.header.Peek("Refresh")))+`"`) && scriptTag.MatchString(p.body)
+	if polls != takenOver {
+		t.Errorf("%s: the page polls: %v, but the script takes over its Refresh: %v", p.address, polls, takenOver)
+	}
 	for name, want := range headers {
 		got := string(p.header.Peek(name))
 		if _, present := v.h.pages.site.Asset([]byte(p.address)); name == "Cache-Control" && present {
@@ -377,7 +382,7 @@ func (v *browser) check(p page) {
 		}
 		if m := scriptTag.FindStringSubmatch(p.body); m != nil && name == "Content-Security-Policy" {
 			want += "; script-src 'nonce-" + m[1] + "'; require-trusted-types-for 'script'; trusted-types 'none'"
-			if strings.Contains(p.body, `class="scan"`) {
+			if strings.Contains(p.body, `class="scan"`) || polls {
 				want += "; connect-src 'self'"
 			}
 		}

@@ -83,7 +83,7 @@ func (c *Pages) entry(q *request) {
 	}
 	if view.Scan = q.scanOffer(); view.Scan != nil {
 		view.Scan.Unpaid = why == "not-paid"
-		q.Response.Header.Set("Content-Security-Policy", scriptPolicy(view.Script)+"; connect-src 'self'")
+		c.allowPolling(q, &view.Frame)
 	}
 	c.noteLastRefusal(q, &view.Frame, "sign-in")
 	c.render(q, fasthttp.StatusOK, &view)

@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"netbank/frontend/edge"
+	"netbank/frontend/web"
 )
 
 // policy is the content security policy: our own style sheet and images, no scripts, no frames. On pages that need
@@ -42,6 +43,14 @@ func securityHeaders(secure bool) edge.Headers {
 		all = append(all, "Strict-Transport-Security", "max-age=31536000; includeSubDomains")
 	}
 	return edge.NewHeaders(all...)
+}
+
+// allowPolling lets this page run our script, and lets that send requests to this site.
+func (c *Pages) allowPolling(q *request, f *web.Frame) {
+	if f.Script == "" {
+		c.allowScript(q, f)
+	}
+	q.Response.Header.Set("Content-Security-Policy", scriptPolicy(f.Script)+"; connect-src 'self'")
 }
 
 // originOf returns the origin of an address in the form in which browsers send it: in lower case, and without the port

@@ -85,8 +85,15 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 	if t.order {
 		c.addOrder(q, &view)
 	}
+	if t.page == "doubt" && view.Order != nil { // it may have been paid, and then it does not expire
+		view.Order.Deadline = nil
+	}
+	if t.place != nil {
+		view.Line.Deadline = c.deadline(q)
+	}
 	if q.link != "" {
 		c.addLinks(q, &view, &t)
+		view.PrimaryFirst = q.payment.State.Final()
 	}
 	if t.bilingual {
 		c.inBothLanguages(q, &view, t.page+"-title", text)
@@ -125,9 +132,14 @@ func (c *Pages) autoRefresh(q *request, view *web.Message, t *messagePage) {
 		}
 	}
 	view.Hurried = t.after < hurriedBelow
+	refresh := strconv.Itoa(t.after) + "; url=" + t.next
+	if t.polls {
+		view.Poll = refresh
+		c.allowPolling(q, &view.Frame)
+	}
 	// A header and not an element of the page. It contains either an address of ours or one that merchantURL has
 	// checked.
-	q.Response.Header.Set("Refresh", strconv.Itoa(t.after)+"; url="+t.next)
+	q.Response.Header.Set("Refresh", refresh)
 }
 
 // addOrder adds the payment to a page, if there is one.

@@ -21,6 +21,7 @@ type Frame struct {
 	Advice    string     // what the customer should do about the password, on pages with the menu; empty if nothing
 	Ending    *Ending    // what the page says about the end of its session; nil if nothing
 	Script    string     // the nonce of the page's script; empty if it has none
+	Poll      string     // a waiting page's Refresh header, which the script takes over and cannot read; otherwise empty
 	Back      string     // the merchant's address; empty if the page has no payment or if its main link leads there
 }
 
@@ -64,6 +65,8 @@ type Order struct {
 	When         string // when the payment ended; empty until then
 	Number       string // the page's reference or a mandate's id, on pages that customers keep or read out; otherwise empty
 	Terms        *Terms // nil if there are none; a pointer, so that orders can be compared
+
+	Deadline *Deadline // nil if the payment cannot expire any more
 }
 
 // Terms are further rows of an Order: a mandate's limits and days, or how a payment was made and what has been refunded.
@@ -279,6 +282,8 @@ type Message struct {
 	Offer       *Offer        // nil if there is none
 	Passkey     *PasskeyOffer // the same
 	Done        string        // what the customer has just changed; empty if nothing
+
+	PrimaryFirst bool // Primary stands above offers and the order, however long they are
 }
 
 // Translation is a message in a second language.
@@ -297,6 +302,7 @@ type Line struct {
 	At    string // when this was calculated
 	// Progress is the part of the wait that is over, in percent.
 	Progress int
+	Deadline *Deadline // nil without a payment
 }
 
 // Payments lists the payments that the customer has confirmed.

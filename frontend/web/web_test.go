@@ -112,9 +112,10 @@ func everyPage(locale Locale, text, address string) []View {
 	link, form := &Link{Href: address, Text: text}, &Form{Action: address, CSRF: text}
 	frame := Frame{
 		Lang: locale, Title: text, Bank: text, Reference: text, Langs: Languages(locale, "/pay/x?s=y"), SignOut: &SignOut{Name: text, Where: address, Action: address, CSRF: text},
-		Menu: []MenuLink{{Link: *link, Current: text}}, Alert: text, Faulty: text, Advice: text, Ending: &Ending{Text: text, Extend: link}, Back: address,
+		Menu: []MenuLink{{Link: *link, Current: text}}, Alert: text, Faulty: text, Advice: text, Ending: &Ending{Text: text, Extend: link}, Back: address, Poll: text,
 	}
 	order := Order{CreditorName: text, Amount: text, OrderText: text, Account: text, When: text, Number: text, Terms: &Terms{[]Row{{Term: text, Text: text}}}}
+	order.Deadline = &Deadline{InMinutes: text, InSeconds: text, Passed: text}
 	code := Code{
 		Frame: frame, Step: text, Heading: text, Order: &order, What: text, Way: "passkey", Action: address, CSRF: text, Button: text, Options: text,
 		Phone: text, Others: []Link{*link}, Cancel: form, Leave: link,

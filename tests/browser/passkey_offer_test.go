@@ -25,10 +25,25 @@ func (v *visitor) losesWebAuthn() (restore func()) {
 	}
 }
 
+// seesWayBackFirst wants the way to the merchant as the receipt's only main button, on the first screen.
+func (v *visitor) seesWayBackFirst() {
+	v.t.Helper()
+	v.sees(".state.good")
+	v.sees(".foot")
+	buttons := evaluate[[]struct {
+		Href   string
+		Bottom float64
+	}](v, `[...document.querySelectorAll('.go')].map(e => ({Href: e.href, Bottom: e.getBoundingClientRect().bottom + scrollY}))`)
+	if len(buttons) != 1 || !strings.HasPrefix(buttons[0].Href, v.lab.Partner.RedirectURI) || buttons[0].Bottom > phoneHeight {
+		v.t.Errorf("the receipt's main buttons are %+v; want the way to the merchant, within %d pixels", buttons, phoneHeight)
+	}
+}
+
 // acceptsOffer adds a passkey from the receipt that is open, without scrolling on a phone, and returns to the merchant.
 func (v *visitor) acceptsOffer() {
 	v.t.Helper()
 	v.run(chromedp.EmulateViewport(phoneWidth, phoneHeight, chromedp.EmulateMobile))
+	v.seesWayBackFirst()
 	v.taps = 0
 	v.tap(".offer button")
 	v.typesInto("code", v.lab.message(v.t, v.who, "通行密钥"))
