@@ -26,7 +26,7 @@ func TestDeadline_StandsOnEveryStepButNotOnTheReceipt(t *testing.T) {
 		h.bank.Skip(10 * time.Second)
 		v.open(link).wantDeadline(t, "Payment expires in 14 min, at ")
 		h.bank.Skip(790*time.Second - 500*time.Millisecond)
-		h.browser().open(link+"&lang=zh-CN").wantDeadline(t, "付款 100 秒后过期")
+		h.browser().open(link+"&lang=zh-CN").wantDeadline(t, "付款时限还剩 100 秒")
 		confirm := v.signIn(link, "anna")
 		code := v.choose(confirm)
 		for _, p := range []page{confirm, code, v.open(stepOf(link, "busy"))} {

@@ -249,6 +249,9 @@ func TestLostNetwork_InTheQueueTheReceiptComesUntouched(t *testing.T) {
 	}
 	for _, c := range all {
 		c.seesWayBackFirst()
+		if c.pictures != "" {
+			c.picture("receipt-after-offline", "phone", phoneWidth, phoneHeight, "light")
+		}
 		if n := c.way.loads.Load(); n > 0 {
 			t.Errorf("%d navigations", n)
 		}
