@@ -90,6 +90,7 @@ type Customer struct {
 	who      demo.Identity
 	codes    *Authenticator
 	cookies  []cookie
+	asked    codeRequest
 	Language string // value of Accept-Language; if empty, the header is not sent
 	Last     string // status and path of the last page shown, such as "503 /pay/…/busy", without the query
 	// ActivationCode is the code in the way back to the merchant where Consent has last ended; empty if there was none.
@@ -286,6 +287,7 @@ func (f *Form) choose() {
 // Pay follows a payment's link until the bank names an outcome. It continues from whatever state the payment is in, so
 // it may be called again after any error. If the bank puts the customer in the waiting line, Pay waits there, and
 // likewise in the queue after the code. With twice, it sends the confirmation two times at once, like a double click.
+// Pay neither asks for a code by message nor enters one; Consent does.
 //
 // After an error, the confirmation may have been sent or not. Call Pay again, or ask the bank, to learn the outcome.
 func (c *Customer) Pay(link string, twice bool) (Told, error) {
@@ -304,7 +306,7 @@ func (c *Customer) Pay(link string, twice bool) (Told, error) {
 				return ToldRefused, refusedSignIn(page)
 			}
 			page, err = c.signIn(page, f)
-		} else if f := page.Asks("one-time-code"); f != nil {
+		} else if f := page.Asks("one-time-code"); f != nil && page.posts("/message") == nil {
 			if codes++; codes > codesMax {
 				return ToldRefused, fmt.Errorf("%w: %d were not taken", ErrNoCode, codesMax)
 			}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"html"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -37,7 +38,7 @@ type PasskeyDevice interface {
 
 // Consent follows a mandate's link and consents, with the customer's passkey if there is one, and otherwise with a code
 // from Inbox. ToldSettled means that this session has consented. Like Pay, it signs in, waits in the line, and may be called
-// again after any error. The bank sends a customer at most ten codes in an hour.
+// again after any error. The bank sends a customer at most ten codes in an hour that are not entered.
 func (c *Customer) Consent(link string) (Told, error) {
 	c.ActivationCode = ""
 	page, err := c.Open(link)
@@ -49,27 +50,38 @@ func (c *Customer) Consent(link string) (Told, error) {
 			}
 			page, err = c.signIn(page, f)
 		} else if f := page.Offers(); f != nil {
-			f.choose()
-			page, err = c.Submit(page, f)
+			page, err = c.chooseAccount(page, f)
 		} else if page.inLine() {
 			page, err = c.stand(page)
 		} else if strings.HasSuffix(pathOf(page.URL), "/code") {
 			if tries++; tries > codesMax {
 				return ToldRefused, fmt.Errorf("%w: %d were not taken: %s", ErrNoCode, codesMax, page.why())
 			}
-			if page, err = c.prove(page); errors.Is(err, ErrNoFactor) || errors.Is(err, ErrNoMessage) {
-				return ToldRefused, err
-			}
+			page, err = c.prove(page)
 		} else if told := c.told(page); told != ToldProcessing {
 			return told, nil
 		} else {
 			page, err = c.Open(page.URL)
 		}
 	}
+	if errors.Is(err, ErrNoFactor) || errors.Is(err, ErrNoMessage) {
+		return ToldRefused, err
+	}
 	if err == nil {
 		err = fmt.Errorf("%w: %d pages", ErrLost, stepsMax)
 	}
 	return ToldOther, err
+}
+
+// chooseAccount sends the form with the accounts. If its button sends a code, it also enters that.
+func (c *Customer) chooseAccount(page *Page, f *Form) (*Page, error) {
+	f.choose()
+	button := f.typed("submit")
+	if button == nil || button.Name != "send" || c.Inbox == nil {
+		return c.Submit(page, f)
+	}
+	f.Fields = append(f.Fields, Field{Name: button.Name, Value: button.Value})
+	return c.withMessage(page, f)
 }
 
 var passkeyOptions = regexp.MustCompile(`data-options="([^"]*)"`)
@@ -120,16 +132,45 @@ func (c *Customer) prove(page *Page) (*Page, error) {
 
 var sentCode = regexp.MustCompile(`^[0-9]{6}\b`)
 
-// withMessage asks for a code, waits for the message, and enters the code.
+// codeRequest is a customer's last request for a code by message.
+type codeRequest struct {
+	subject string   // the path of the payment or mandate
+	before  []string // what the inbox held
+}
+
+// codeIn returns the newest code that has come since the request, or "". A code that is sent again may have the same text.
+func (r codeRequest) codeIn(texts []string) string {
+	for _, text := range texts {
+		if code := sentCode.FindString(text); code != "" && count(texts, text) > count(r.before, text) {
+			return code
+		}
+	}
+	return ""
+}
+
+func count(texts []string, text string) int {
+	return len(slices.DeleteFunc(slices.Clone(texts), func(other string) bool { return other != text }))
+}
+
+// withMessage asks for a code, waits for the message, and enters the code. A customer who comes back to the field, and has
+// the message by now, does not ask again.
 func (c *Customer) withMessage(page *Page, send *Form) (*Page, error) {
 	before, err := c.Inbox(c.who.Phone)
 	if err != nil {
 		return nil, err
 	}
+	subject := path.Dir(pathOf(send.Action))
+	f := page.Asks("one-time-code")
+	cameBack := f != nil && page.why() == "" && c.asked.subject == subject
+	if code := c.asked.codeIn(before); cameBack && code != "" {
+		f.field("one-time-code").Value = code
+		return c.Submit(page, f)
+	}
+	c.asked = codeRequest{subject, before}
 	if page, err = c.Submit(page, send); err != nil {
 		return nil, err
 	}
-	f := page.Asks("one-time-code")
+	f = page.Asks("one-time-code")
 	if f == nil || page.why() != "" {
 		return page, nil // none was sent, and the page says why
 	}
@@ -138,11 +179,9 @@ func (c *Customer) withMessage(page *Page, send *Form) (*Page, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, text := range texts {
-			if code := sentCode.FindString(text); code != "" && !slices.Contains(before, text) {
-				f.field("one-time-code").Value = code
-				return c.Submit(page, f)
-			}
+		if code := c.asked.codeIn(texts); code != "" {
+			f.field("one-time-code").Value = code
+			return c.Submit(page, f)
 		}
 		time.Sleep(messagePoll)
 	}

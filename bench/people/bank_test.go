@@ -54,7 +54,8 @@ type bank struct {
 	users    map[string]bool
 	first    int // number of the first payment
 	forgets  bool
-	frame    string // is part of every page
+	texting  *texting // nil: customers have authenticators
+	frame    string   // is part of every page
 	serving  sync.WaitGroup
 	came     int // connections at the customer address
 }
@@ -221,6 +222,9 @@ func (b *bank) signed(name string, o *scripted, user string, form url.Values, e 
 		return loadtest.Reply(403, "", "")
 	}
 	hidden := `<input type="hidden" name="csrf" value="` + token + `">`
+	if b.texting != nil {
+		return b.byMessage(name, o, form, hidden)
+	}
 	switch name {
 	case "GET confirm":
 		return b.page(200, "", b.form(o, "cancel", hidden)+b.form(o, "confirm", hidden+

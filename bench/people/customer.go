@@ -43,6 +43,7 @@ type customer struct {
 	turned   int           // how often the bank was busy
 	counter  int64         // of the last code that was typed
 	texted   string        // the code that came by message
+	inbox    <-chan string // for a code that was asked for and not read yet; nil: there is none
 	least    int64         // codes before this one are known to be used
 	sending  time.Duration // when the customer first wanted to send the code; negative: not yet
 	paused   time.Duration // time spent waiting for the bank between requests
@@ -86,7 +87,7 @@ func (c *customer) browse(p sheet, bad *load.Verdict) load.Verdict {
 			}
 			p, bad = c.choose(&p)
 		case sendsCode:
-			p, bad = c.requestCode(&p)
+			p, bad = c.requestCode(toMessage, p.action, "csrf", p.csrf)
 		case oneTime:
 			p, bad = c.confirm(&p)
 		case touch:
@@ -402,6 +403,8 @@ func (c *customer) choose(p *sheet) (sheet, *load.Verdict) {
 		return sheet{}, verdict(failed(strings.TrimSpace("led to /confirm " + p.why)))
 	case !c.think(c.job.Habits.Think.Confirm):
 		return sheet{}, verdict(c.v.Ended())
+	case p.sends:
+		return c.requestCode(toChoose, p.action, "csrf", p.csrf, "account", p.account, "send", "1")
 	}
 	return c.navigate(toChoose, p.action, "csrf", p.csrf, "account", p.account)
 }
@@ -426,6 +429,9 @@ func (c *customer) confirm(p *sheet) (sheet, *load.Verdict) {
 			c.tell(audit.Refused) // the page asks for a code again, and every code that was sent got an answer
 		}
 		return sheet{}, verdict(failed(strings.TrimSpace("led to /code " + p.why)))
+	}
+	if c.inbox != nil && !c.readCode() {
+		return sheet{}, c.leaveWithoutCode()
 	}
 	if p.why == "code-used" {
 		c.least = c.counter + 1

@@ -33,6 +33,10 @@ func visits(t *testing.T, b *bank, n int64, j Job) *Outcome {
 		}
 		defer b.serving.Wait()
 		defer p.Close()
+		if b.texting != nil { // without a socket, which virtual time cannot wait for
+			p.phones = &b.texting.phones
+			defer func() { p.phones = nil }()
+		}
 		run := p.crowd()
 		if n > 0 {
 			run.Limit = n // without a limit, all that were prepared

@@ -19,26 +19,37 @@ type Gateway struct {
 	PerSecond int           `json:"perSecond"` // further messages in a second get status 429; 0: no limit
 }
 
-// requestCode presses the button that sends a code, and waits for the message.
-func (c *customer) requestCode(p *sheet) (sheet, *load.Verdict) {
+// requestCode presses a button that sends a code. Other pages may come before the one with its field.
+func (c *customer) requestCode(s step, action string, fields ...string) (sheet, *load.Verdict) {
 	if c.phones == nil {
 		return sheet{}, verdict(failed("a code by message, in a job without a gateway"))
 	}
-	sent, stop := c.phones.watch(c.who.phone)
-	defer stop()
-	next, bad := c.navigate(toMessage, p.action, "csrf", p.csrf)
-	if bad != nil || next.step != "code" {
+	if c.inbox == nil {
+		c.inbox, _ = c.phones.watch(c.who.phone) // ends with the message, or with the customer's next watch
+	}
+	next, bad := c.navigate(s, action, fields...)
+	asksFirst := s == toChoose && next.kind == sendsCode && next.why == "" // a node of 0.4.0 or older
+	sent := next.kind == oneTime && next.why != "message-down" && next.why != "message-unsent"
+	if bad != nil || next.step != "code" || asksFirst || sent {
 		return next, bad
 	}
-	if next.kind == oneTime && next.why != "message-down" && next.why != "message-unsent" {
-		select {
-		case c.texted = <-sent:
-			c.step(toPhone, load.Completed)
-			return next, nil
-		case <-time.After(codePatience):
-		case <-c.v.Context().Done():
-		}
+	return sheet{}, c.leaveWithoutCode()
+}
+
+// readCode waits for the message, and reports whether it came.
+func (c *customer) readCode() bool {
+	select {
+	case c.texted = <-c.inbox:
+		c.inbox = nil
+		c.step(toPhone, load.Completed)
+		return true
+	case <-time.After(codePatience):
+	case <-c.v.Context().Done():
 	}
+	return false
+}
+
+func (c *customer) leaveWithoutCode() *load.Verdict {
 	c.step(toPhone, load.Abandoned)
-	return sheet{}, &load.Verdict{Outcome: load.Abandoned, Reason: reasonNoCode}
+	return &load.Verdict{Outcome: load.Abandoned, Reason: reasonNoCode}
 }

@@ -46,6 +46,7 @@ type sheet struct {
 
 	action             string // where the page's form goes
 	csrf, account      string // its fields
+	sends              bool   // the button under the accounts sends a code
 	options, challenge string // of a form for a passkey
 	again              string // where the page's main link leads, within the bank
 	wait               time.Duration
@@ -91,6 +92,7 @@ func readPage(at string, status int, body []byte, shop string) sheet {
 			p.kind = oneTime
 		case bytes.Contains(form, []byte(`type="radio"`)):
 			p.kind = choose
+			p.sends = bytes.Contains(form, []byte(`name="send"`))
 			p.account = text(between(form, `name="account" value="`, `"`))
 		case bytes.Contains(form, []byte("/message?")):
 			p.kind = sendsCode
