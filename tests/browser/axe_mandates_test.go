@@ -43,7 +43,7 @@ func (i *inspector) mandates() {
 	i.signIn()
 	i.look("link-terms")
 	i.account()
-	i.sendCode("CNY\u00a0500")
+	i.typesSent("CNY\u00a0500")
 	i.look("link-code")
 	i.click(`form[action*="/code"] button`)
 	i.sees(`a.go[href*="&code="]`)

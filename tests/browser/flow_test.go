@@ -51,6 +51,7 @@ func TestInABrowser(t *testing.T) {
 	part("OneTouchPays_AndAPasskeySignsInWithoutAPassword", oneTouch)
 	part("WithoutWebAuthnTheNextFactorLeads", withoutWebAuthn)
 	part("BackButtonToAPasskeyPageFindsItReady", backToPasskey)
+	part("CodeByMessageTakesThreePages_BackFindsTheField_AskingAgainCountsDown", threePagesByMessage)
 	t.Run("CodeByMessagePays_WithoutJavaScript", func(t *testing.T) { messagePays(visit(t, browser, lab, "en", false)) })
 	t.Run("SlowNetworkWithoutJavaScript", func(t *testing.T) { slowNetwork(visit(t, browser, lab, "en", false)) })
 	t.Run("KeyboardAloneIsEnough_WithoutJavaScript", func(t *testing.T) { keyboardAlone(visit(t, browser, lab, "en", false)) })

@@ -81,6 +81,12 @@ func (v *visitor) toConfirm(link string) {
 func (v *visitor) sendCode(words string) {
 	v.t.Helper()
 	v.click(`form[action*="/message"] button`)
+	v.typesSent(words)
+}
+
+// typesSent types the code that the last button has sent.
+func (v *visitor) typesSent(words string) {
+	v.t.Helper()
 	v.sees("#code")
 	v.types(v.lab.message(v.t, v.who, words))
 }
@@ -314,7 +320,7 @@ func messagePays(v *visitor) {
 	v.open(link)
 	v.signIn()
 	v.account()
-	v.sendCode("CNY\u00a01,280.00")
+	v.typesSent("CNY\u00a01,280.00")
 	v.click(`form[action*="/code"] button`)
 	v.sees(".state.good")
 	if status := v.lab.status(v.t, id); status != "ACSC" {

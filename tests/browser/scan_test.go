@@ -244,7 +244,6 @@ func fiveTaps(v *visitor) {
 		v.tap(next)
 		code := codeOf(t, v.who, 1)
 		if amount == dear {
-			v.tap(`form[action*="/message"] .go`)
 			code = lab.message(t, v.who, "1,280.00")
 		}
 		v.typesInto("code", code)

@@ -92,9 +92,7 @@ func (i *inspector) linksAccount() {
 	}
 	i.look("shop-bank-consent")
 	i.account()
-	i.sees(`form[action*="/message"] button`)
-	i.look("shop-bank-message")
-	i.sendCode("CNY\u00a0300")
+	i.typesSent("CNY\u00a0300")
 	i.look("shop-bank-code")
 	i.click(`form[action*="/code"] button`)
 	i.readsEither("Go back to the merchant to finish", "请返回商户完成绑定")
