@@ -76,6 +76,14 @@ var acts = []act{
 	// Only drawOutage draws these.
 	{"cancel", "customer partner", 0, 0, (*sequence).cancel},
 	{"come-back", "look confirm", 0, 0, (*sequence).comeBack},
+
+	// Only drawCodes draws these.
+	{"file", "no-authenticator", 0, 0, (*sequence).importCustomer},
+	{"sign-in", "", 0, 0, (*sequence).signInAnew},
+	{"switch-tab", "", 0, 0, (*sequence).switchTab},
+	{"ask-code", "new again other-account", 0, 0, (*sequence).askForCode},
+	{"reopen", "link confirm first-address", 0, 0, (*sequence).reopen},
+	{"enter-code", "newest earlier earlier-page earlier-both foreign", 0, 0, (*sequence).enterCode},
 }
 
 // sequels are acts that have little effect unless another came before. Half of the time, one of them follows it at once.

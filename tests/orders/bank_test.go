@@ -116,7 +116,7 @@ func (b *bank) play(round int) {
 			return
 		}
 	}
-	for _, table := range []map[string]func(*bank){disasterActs, clockActs, outageActs} {
+	for _, table := range []map[string]func(*bank){disasterActs, clockActs, outageActs, waitActs} {
 		if do := table[playing[0].step]; do != nil {
 			do(b)
 			return

@@ -20,6 +20,9 @@ const (
 	ruleFinal      = "a final status agrees with the core"
 	ruleHolds      = "an approval holds for the record and value that were shown"
 	ruleWayBack    = "an honest customer can always get back to paying by the steps that netbank prints"
+	ruleCodeBound  = "a code pays only what it was sent for, and only while it is valid"
+	ruleCodeWorks  = "a code that was sent can be entered"
+	ruleMessages   = "a code is sent if and only if the limits allow it"
 )
 
 // right is something that a sign-in or a payment relies on, such as password 2, account 1 or tier 0.

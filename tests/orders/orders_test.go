@@ -22,6 +22,7 @@ var (
 	sequences = flag.Int("sequences", sequencesDefault, "how many sequences to run")
 	firstSeed = flag.Int("seed", -1, "seed of the first sequence; by default a million times NETBANK_SEED")
 	shrunkMax = flag.Int("shrink", 1, "how many failed sequences to shrink, which takes some seconds each")
+	onlyCodes = flag.Bool("codes", false, "run only sequences about codes by message, one for each seed")
 	replay    = flag.String("steps", "", "steps to run instead, separated by spaces")
 )
 
@@ -41,25 +42,40 @@ func TestRandomOrdersBreakNoRule(t *testing.T) {
 	r := results{succeeded: map[string]int{}, reported: map[string]bool{}}
 	t.Run("seed", func(t *testing.T) {
 		for seed, end := first, first+*sequences; seed < end; seed += sequencesPerBank - seed%sequencesPerBank {
-			t.Run(strconv.Itoa(seed), func(t *testing.T) {
-				t.Parallel()
-				var all [][]string
-				for i := range min(end-seed, sequencesPerBank-seed%sequencesPerBank) {
-					all = append(all, draw(seed+i))
-				}
-				for i, s := range run(t, all...) {
-					if n := r.add(s); n > *shrunkMax {
-						t.Errorf("-seed %d -sequences 1\n%v", seed+i, s.violation)
-					} else if n > 0 {
-						t.Errorf("-seed %d -sequences 1, shrunk: %v", seed+i, shrink(t, s))
-					}
-				}
-			})
+			count := min(end-seed, sequencesPerBank-seed%sequencesPerBank)
+			aboutCodes := 0
+			if *onlyCodes {
+				aboutCodes = count
+			} else if seed/sequencesPerBank%4 == 0 {
+				aboutCodes = count / 2
+			}
+			if !*onlyCodes {
+				t.Run(strconv.Itoa(seed), func(t *testing.T) { r.search(t, draw, seed, count, "") })
+			}
+			if aboutCodes > 0 {
+				t.Run(fmt.Sprint(seed, "-codes"), func(t *testing.T) { r.search(t, drawCodes, seed, aboutCodes, "-codes ") })
+			}
 		}
 	})
-	t.Logf("%d sequences, %d with a violation; %d charges; successes: %v", *sequences, r.violations, r.charges, r.succeeded)
-	if *sequences >= sequencesDefault {
+	t.Logf("%d sequences, %d with a violation; %d charges; successes: %v", r.sequences, r.violations, r.charges, r.succeeded)
+	if *sequences >= sequencesDefault && !*onlyCodes {
 		r.checkLiveness(t)
+	}
+}
+
+// search runs the sequences of successive seeds in one bank. Its errors begin with the flags that select the same draw.
+func (r *results) search(t *testing.T, draw func(seed int) []string, seed, count int, flags string) {
+	t.Parallel()
+	var all [][]string
+	for i := range count {
+		all = append(all, draw(seed+i))
+	}
+	for i, s := range run(t, all...) {
+		if n := r.add(s); n > *shrunkMax {
+			t.Errorf("%s-seed %d -sequences 1\n%v", flags, seed+i, s.violation)
+		} else if n > 0 {
+			t.Errorf("%s-seed %d -sequences 1, shrunk: %v", flags, seed+i, shrink(t, s))
+		}
 	}
 }
 
@@ -96,6 +112,13 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 		"block:court-order file:strangers-phone file:own-phone file:unchanged get-back try-forbidden debit:new",
 		"recover:phone-only file:reset-phone file:stale file:stale recover:keep-phone recover:phone-only pay:phone",
 		"guess:codes freeze:password block:court-order partner-file:no-certificate lock-partner:contract get-back",
+	)
+	f("file:account file:no-authenticator ask-code:new wait:resend crash",
+		"ask-code:again reopen:link enter-code:newest",
+		"ask-code:other-account enter-code:earlier enter-code:earlier-page enter-code:earlier-both reopen:first-address enter-code:newest",
+		"sign-in reopen:first-address enter-code:newest ask-code:again enter-code:earlier enter-code:newest",
+		"ask-code:new enter-code:foreign enter-code:newest switch-tab enter-code:foreign reopen:confirm enter-code:newest",
+		strings.Repeat("ask-code:new enter-code:newest ", messagesPerHour+1),
 	)
 	f("link reset-code forgot:no-factor restart", "forgot:phone")
 	f("link drill old-disk restore:backup old-disk reconcile:whole", "debit:again", "try-forbidden pay:phone")
@@ -136,6 +159,7 @@ type results struct {
 	lock                sync.Mutex
 	succeeded           map[string]int // by the act's name
 	reported            map[string]bool
+	sequences           int
 	charges, violations int
 }
 
@@ -143,6 +167,7 @@ type results struct {
 func (r *results) add(s *sequence) int {
 	r.lock.Lock()
 	defer r.lock.Unlock()
+	r.sequences++
 	r.charges += s.charges
 	for i, step := range s.steps {
 		if name, _, _ := strings.Cut(step, ":"); s.succeeded[i] {

@@ -78,6 +78,9 @@ type sequence struct {
 	lastOrder         order
 	queued            queuedOrder
 	lost              lost
+	tab, otherTab     *tab // nil: not open yet
+	unentered         int  // messages from the tabs whose codes have not paid
+	refusedCodes      int
 }
 
 func newSequence(b *bank, id int, steps []string) *sequence {
