@@ -136,7 +136,7 @@ func (m *Machine) noticeCampaign(c *command.NoticeCampaign, out *Result) {
 	switch {
 	case m.partnerIndex[partner] == nil:
 		out.Verdict = NotFound
-	case exists && known.request == Key16(c.RequestHash):
+	case exists && m.repeatsRequest(c, known.request):
 		out.Verdict = Exists
 	case exists || m.schedule.indexOf(id) >= 0:
 		out.Verdict = KeyConflict
@@ -147,7 +147,7 @@ func (m *Machine) noticeCampaign(c *command.NoticeCampaign, out *Result) {
 	case open >= CampaignsOfPartner || len(m.schedule.Campaigns) >= CampaignsMax:
 		out.Verdict = TooMany
 	default:
-		next := Campaign{ID: id, Partner: partner, Name: strings.Clone(c.Name), End: Millis(c.EndMs), Noticed: m.now, MandateShare: c.MandateShare, request: Key16(c.RequestHash)}
+		next := Campaign{ID: id, Partner: partner, Name: strings.Clone(c.Name), End: Millis(c.EndMs), Noticed: m.now, MandateShare: c.MandateShare, request: m.requestDigest(c)}
 		for _, step := range c.Steps {
 			next.Steps = append(next.Steps, Step{From: Millis(step.GetFromMs()), Asked: step.GetTps()})
 		}

@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"unicode/utf8"
@@ -108,7 +107,7 @@ func (m *Machine) createdBefore(c *command.CreatePayment, kind Kind, out *Result
 		m.idempotency--
 		return m.Err() != nil
 	}
-	if !bytes.Equal(value[16:32], c.RequestHash) || m.found.rec.partner != PartnerID(c.Partner) || m.found.rec.kind != kind {
+	if !m.repeatsRequest(c, Key16(value[16:32])) || m.found.rec.partner != PartnerID(c.Partner) || m.found.rec.kind != kind {
 		out.Verdict = KeyConflict
 		return true
 	}
@@ -118,7 +117,7 @@ func (m *Machine) createdBefore(c *command.CreatePayment, kind Kind, out *Result
 
 var errIdempotency = errors.New("an idempotency key is damaged")
 
-// idempotencyValue is the size of the value of an idempotency key: payment id, request hash, time.
+// idempotencyValue is the size of the value of an idempotency key: payment id, requestDigest, time.
 const idempotencyValue = 16 + 16 + 8
 
 func appendTimeKey(to []byte, at Millis, key []byte) []byte {
@@ -127,7 +126,8 @@ func appendTimeKey(to []byte, at Millis, key []byte) []byte {
 }
 
 func (m *Machine) rememberKey(c *command.CreatePayment, id PaymentID) {
-	m.value = append(append(m.value[:0], id[:]...), c.RequestHash...)
+	digest := m.requestDigest(c)
+	m.value = append(append(m.value[:0], id[:]...), digest[:]...)
 	m.value = binary.BigEndian.AppendUint64(m.value, uint64(m.now))
 	m.key = append(append(m.key[:0], keyIdempotency), c.IdempotencyKey...)
 	m.set(m.key, m.value)

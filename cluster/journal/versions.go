@@ -210,6 +210,9 @@ func closeContradictionsNeeds(c *command.CloseContradictions) versions {
 }
 
 func createNeeds(c *command.CreatePayment) versions {
+	if len(c.GetCanonicalHash()) > 0 {
+		return effectiveFrom(VersionSafeguards)
+	}
 	if c.GetDebtorIban() {
 		return effectiveFrom(VersionSignIn)
 	}
@@ -218,7 +221,7 @@ func createNeeds(c *command.CreatePayment) versions {
 
 func createMandateNeeds(c *command.CreateMandate) versions {
 	if c.GetActivation() {
-		return knownFrom(VersionSecurity)
+		return createNeeds(c.GetRequest()).atLeast(VersionSecurity)
 	}
 	return createNeeds(c.GetRequest())
 }
@@ -411,6 +414,13 @@ func putPartnerNeeds(c *command.PutPartner) versions {
 
 // grantNeeds is for the commands that compute the grants of a campaign.
 func grantNeeds[B proto.Message](B) versions { return effectiveFrom(VersionArchive) }
+
+func campaignNeeds(c *command.NoticeCampaign) versions {
+	if len(c.GetCanonicalHash()) > 0 {
+		return effectiveFrom(VersionSafeguards)
+	}
+	return grantNeeds(c)
+}
 
 func referenceRangeNeeds(c *command.RaiseReferenceRange) versions {
 	if c.GetDrill() {

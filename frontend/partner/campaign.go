@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"netbank/cluster"
@@ -75,6 +76,8 @@ func (a *API) noticeCampaign(ctx *fasthttp.RequestCtx, p *partner) {
 	}
 	id, hash, now := campaignID(p.id, key), hashRequest(ctx.PostBody(), addresses{}), a.bank.Now()
 	notice.CampaignId, notice.RequestHash, notice.Partner = id[:], hash[:], uint32(p.id)
+	canonical := hashRequest(canonicalJSON(ctx.PostBody(), jsontext.CanonicalizeRawFloats(true)), addresses{}) // its numbers are quantities
+	notice.CanonicalHash = canonical[:]
 	ahead := int64(now - journal.MillisOf(a.bank.TimeOf(now))) // of the journal's time
 	notice.EndMs += ahead
 	for _, step := range notice.Steps {

@@ -67,10 +67,7 @@ func (a *API) createWith(ctx *fasthttp.RequestCtx, p *partner, read func(body []
 		return
 	}
 	c.expires += now - day
-	hash := hashRequest(body, c.to)
-	if c.mandate != nil {
-		hash = withOperation(hash, pathMandates)
-	}
+	hash := requestHashes{exact: c.hash(body), canonical: c.hash(canonicalJSON(body))}
 	fl, first := a.creates.begin(hashKey(p.id, key), hash)
 	if fl == nil {
 		a.capacity(ctx, capacityWait)
@@ -94,13 +91,15 @@ func (a *API) badRequest(ctx *fasthttp.RequestCtx, err error) {
 
 // joinCreate answers a repeated create while the first call with its key is under way, or while that call's outcome is not
 // known.
-func (a *API) joinCreate(ctx *fasthttp.RequestCtx, p *partner, fl *pendingCreate, hash journal.Key16) {
-	if fl.hash != hash {
+func (a *API) joinCreate(ctx *fasthttp.RequestCtx, p *partner, fl *pendingCreate, hash requestHashes) {
+	if fl.hash.canonical != hash.canonical {
 		a.problem(ctx, problemKeyReused)
 		return
 	}
 	answer, ok := a.creates.wait(fl)
-	if !ok {
+	// Earlier versions stored only the exact hash, which may be that of this call.
+	mayStillMatch := answer.problem == problemKeyReused && fl.hash.exact != hash.exact
+	if !ok || mayStillMatch {
 		a.problem(ctx, problemUnderWay)
 		ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, "1")
 		return
@@ -311,12 +310,12 @@ func createCommand(id journal.PaymentID, by journal.PartnerID, fl *pendingCreate
 	rand.Read(ids[:16])
 	copy(ids[16:], id[:])
 	copy(ids[32:], fl.key[:])
-	copy(ids[48:], fl.hash[:])
+	copy(ids[48:], fl.hash.exact[:])
 	request := &command.CreatePayment{
 		PaymentId: ids[16:32:32], Partner: uint32(by), IdempotencyKey: ids[32:48:48], RequestHash: ids[48:64:64],
 		AmountMinor: o.minor, Currency: o.currency, CreditorAccount: o.creditorAccount, CreditorName: o.creditorName,
 		DebtorAccount: o.debtorAccount, DebtorIban: isIBAN(o.debtorAccount), EndToEndId: o.endToEndID, Remittance: o.remittance, RedirectUri: to.redirect,
-		NokRedirectUri: to.nok, NotificationUri: to.notification, ExpiresMs: int64(o.expires),
+		NokRedirectUri: to.nok, NotificationUri: to.notification, ExpiresMs: int64(o.expires), CanonicalHash: fl.hash.canonical[:],
 	}
 	if c.mandate != nil {
 		return &journal.Command{Id: ids[:16:16], Body: &command.Command_CreateMandate{CreateMandate: c.mandate.command(request)}}
@@ -367,6 +366,17 @@ func hashKey(by journal.PartnerID, key []byte) journal.Key16 {
 	binary.BigEndian.PutUint32(b[:4], uint32(by))
 	sum := sha256.Sum256(b[:4+copy(b[4:], key)])
 	return journal.Key16(sum[:16])
+}
+
+// requestHashes identify a request with its body as it was sent, and as canonicalJSON writes it.
+type requestHashes struct{ exact, canonical journal.Key16 }
+
+func (c *creation) hash(body []byte) journal.Key16 {
+	hash := hashRequest(body, c.to)
+	if c.mandate != nil {
+		return withOperation(hash, pathMandates)
+	}
+	return hash
 }
 
 // hashRequest identifies the contents of a request: the body, byte for byte, and the three addresses, each preceded by

@@ -150,7 +150,7 @@ func TestDebitsAndRefundsAreReadAsPayments_AlsoAsReceipts(t *testing.T) {
 	}
 	f("shoes")
 	h.bank.frozen = bankTime(t, "2027-11-21 12:00:00")
-	h.must(&journal.Command{Body: &command.Command_Prune{Prune: &command.Prune{ByRetention: true}}})
+	h.must(&journal.Command{Body: &command.Command_Prune{Prune: &command.Prune{ByRetention: true, UpToMs: int64(h.bank.frozen)}}})
 	f("")
 	h.refund(debit, "40", "ACSC")
 }

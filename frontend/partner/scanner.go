@@ -148,6 +148,16 @@ func (s *scanner) skip() (err error) {
 	return err
 }
 
+// canonicalJSON returns a body with sorted names, and without white space and needless escapes. Hashes of it are stored, so its form must
+// not change. Unlike RFC 8785, it keeps the digits of numbers, which may be references. A body with a name twice has no other form.
+func canonicalJSON(body []byte, more ...jsontext.Options) []byte {
+	canonical, err := jsontext.AppendFormat(nil, bytes.TrimPrefix(body, []byte("\ufeff")), append(more, jsontext.ReorderRawObjects(true))...)
+	if err != nil {
+		return body
+	}
+	return canonical
+}
+
 // appendJSON appends text as a JSON string. The text must be valid UTF-8.
 func appendJSON(dst []byte, text string) []byte {
 	const hex = "0123456789abcdef"

@@ -28,7 +28,7 @@ func newSingleflight(limits Limits) *singleflight {
 // pendingCreate is a create under way. answer is written before done is closed, and does not change afterwards.
 type pendingCreate struct {
 	key    journal.Key16
-	hash   journal.Key16
+	hash   requestHashes
 	done   chan struct{}
 	answer answer
 }
@@ -47,7 +47,7 @@ type answer struct {
 
 // begin returns the pending create of a key. If first is true, the caller must perform the create and then call finish. The
 // result is nil if CreatesInFlight creates are already under way.
-func (f *singleflight) begin(key, hash journal.Key16) (fl *pendingCreate, first bool) {
+func (f *singleflight) begin(key journal.Key16, hash requestHashes) (fl *pendingCreate, first bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if fl = f.byKey[key]; fl != nil {

@@ -65,6 +65,7 @@ var acts = []act{
 	{"guess", "passwords codes", protections, 2, (*sequence).guess},
 	{"link", "", anyTopic, 1, (*sequence).link},
 	{"order", "new again", partners, 2, (*sequence).order},
+	{"repeat-sorted", "", partners, 1, (*sequence).repeatSorted},
 	{"pay", "authenticator phone passkey session", anyTopic, 3, (*sequence).pay},
 	{"debit", "new new again", anyTopic, 3, (*sequence).debit},
 	{"try-forbidden", "", anyTopic, 2, (*sequence).tryForbidden},
@@ -133,7 +134,7 @@ var clockActs = map[string]func(*bank){
 }
 
 // wrongClock follows the ending in every other bank. The rest have an outage of the core.
-const wrongClock = "debit:new pay:phone cold-start:ahead debit:again cold-start:corrected debit:again order:again pay:phone"
+const wrongClock = "debit:new pay:phone cold-start:ahead debit:again cold-start:corrected debit:again order:again repeat-sorted pay:phone"
 
 // withDisaster adds a restore and its reconciliation to the steps of three banks in five, and the other disasterActs anywhere.
 func withDisaster(steps []string, number int) []string {

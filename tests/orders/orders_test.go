@@ -96,6 +96,7 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 	f("link",
 		"add-passkey pay:passkey",
 		"pay:phone pay:session",
+		"order:new repeat-sorted pay:phone repeat-sorted",
 		"pay:authenticator order:again pay:authenticator debit:new debit:again",
 		"file:reset-password change-password file:message try-forbidden pay:phone",
 		"recover:phone reset:code file:resets try-forbidden pay:phone",

@@ -3540,7 +3540,8 @@ type CreatePayment struct {
 	NokRedirectUri  string                 `protobuf:"bytes,13,opt,name=nok_redirect_uri,json=nokRedirectUri,proto3" json:"nok_redirect_uri,omitempty"`
 	NotificationUri string                 `protobuf:"bytes,14,opt,name=notification_uri,json=notificationUri,proto3" json:"notification_uri,omitempty"`
 	ExpiresMs       int64                  `protobuf:"varint,15,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
-	DebtorIban      bool                   `protobuf:"varint,16,opt,name=debtor_iban,json=debtorIban,proto3" json:"debtor_iban,omitempty"` // debtor_account is an IBAN, and stands for the account that has it; ignored before Batch.version 17
+	DebtorIban      bool                   `protobuf:"varint,16,opt,name=debtor_iban,json=debtorIban,proto3" json:"debtor_iban,omitempty"`         // debtor_account is an IBAN, and stands for the account that has it; ignored before Batch.version 17
+	CanonicalHash   []byte                 `protobuf:"bytes,17,opt,name=canonical_hash,json=canonicalHash,proto3" json:"canonical_hash,omitempty"` // like request_hash, with the JSON in canonical form; not stored before Batch.version 25
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -3685,6 +3686,13 @@ func (x *CreatePayment) GetDebtorIban() bool {
 		return x.DebtorIban
 	}
 	return false
+}
+
+func (x *CreatePayment) GetCanonicalHash() []byte {
+	if x != nil {
+		return x.CanonicalHash
+	}
+	return nil
 }
 
 type CancelPayment struct {
@@ -11364,7 +11372,8 @@ type NoticeCampaign struct {
 	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	Steps         []*CampaignStep        `protobuf:"bytes,5,rep,name=steps,proto3" json:"steps,omitempty"` // the first begins at the campaign's start
 	EndMs         int64                  `protobuf:"varint,6,opt,name=end_ms,json=endMs,proto3" json:"end_ms,omitempty"`
-	MandateShare  uint32                 `protobuf:"varint,7,opt,name=mandate_share,json=mandateShare,proto3" json:"mandate_share,omitempty"` // in thousandths
+	MandateShare  uint32                 `protobuf:"varint,7,opt,name=mandate_share,json=mandateShare,proto3" json:"mandate_share,omitempty"`   // in thousandths
+	CanonicalHash []byte                 `protobuf:"bytes,8,opt,name=canonical_hash,json=canonicalHash,proto3" json:"canonical_hash,omitempty"` // as in CreatePayment
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11446,6 +11455,13 @@ func (x *NoticeCampaign) GetMandateShare() uint32 {
 		return x.MandateShare
 	}
 	return 0
+}
+
+func (x *NoticeCampaign) GetCanonicalHash() []byte {
+	if x != nil {
+		return x.CanonicalHash
+	}
+	return nil
 }
 
 type CampaignStep struct {
@@ -12233,7 +12249,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x1f\n" +
 	"\vper_partner\x18\x03 \x01(\bR\n" +
 	"perPartner\"\t\n" +
-	"\aKeepKey\"\xc5\x04\n" +
+	"\aKeepKey\"\xec\x04\n" +
 	"\rCreatePayment\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
@@ -12257,7 +12273,8 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"expires_ms\x18\x0f \x01(\x03R\texpiresMs\x12\x1f\n" +
 	"\vdebtor_iban\x18\x10 \x01(\bR\n" +
-	"debtorIban\"d\n" +
+	"debtorIban\x12%\n" +
+	"\x0ecanonical_hash\x18\x11 \x01(\fR\rcanonicalHash\"d\n" +
 	"\rCancelPayment\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
@@ -12931,7 +12948,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x0eDeactivatePlan\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x03 \x01(\tR\boperator\"\xf3\x01\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\"\x9a\x02\n" +
 	"\x0eNoticeCampaign\x12\x1f\n" +
 	"\vcampaign_id\x18\x01 \x01(\fR\n" +
 	"campaignId\x12!\n" +
@@ -12940,7 +12957,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x123\n" +
 	"\x05steps\x18\x05 \x03(\v2\x1d.netbank.journal.CampaignStepR\x05steps\x12\x15\n" +
 	"\x06end_ms\x18\x06 \x01(\x03R\x05endMs\x12#\n" +
-	"\rmandate_share\x18\a \x01(\rR\fmandateShare\"9\n" +
+	"\rmandate_share\x18\a \x01(\rR\fmandateShare\x12%\n" +
+	"\x0ecanonical_hash\x18\b \x01(\fR\rcanonicalHash\"9\n" +
 	"\fCampaignStep\x12\x17\n" +
 	"\afrom_ms\x18\x01 \x01(\x03R\x06fromMs\x12\x10\n" +
 	"\x03tps\x18\x02 \x01(\rR\x03tps\"}\n" +

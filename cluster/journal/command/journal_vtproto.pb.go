@@ -3484,6 +3484,15 @@ func (m *CreatePayment) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.CanonicalHash) > 0 {
+		i -= len(m.CanonicalHash)
+		copy(dAtA[i:], m.CanonicalHash)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.CanonicalHash)))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x8a
+	}
 	if m.DebtorIban {
 		i--
 		if m.DebtorIban {
@@ -10255,6 +10264,13 @@ func (m *NoticeCampaign) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.CanonicalHash) > 0 {
+		i -= len(m.CanonicalHash)
+		copy(dAtA[i:], m.CanonicalHash)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.CanonicalHash)))
+		i--
+		dAtA[i] = 0x42
+	}
 	if m.MandateShare != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.MandateShare))
 		i--
@@ -12591,6 +12607,10 @@ func (m *CreatePayment) SizeVT() (n int) {
 	}
 	if m.DebtorIban {
 		n += 3
+	}
+	l = len(m.CanonicalHash)
+	if l > 0 {
+		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -15316,6 +15336,10 @@ func (m *NoticeCampaign) SizeVT() (n int) {
 	}
 	if m.MandateShare != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.MandateShare))
+	}
+	l = len(m.CanonicalHash)
+	if l > 0 {
+		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -23439,6 +23463,40 @@ func (m *CreatePayment) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.DebtorIban = bool(v != 0)
+		case 17:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CanonicalHash", wireType)
+			}
+			var byteLen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				byteLen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if byteLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + byteLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.CanonicalHash = append(m.CanonicalHash[:0], dAtA[iNdEx:postIndex]...)
+			if m.CanonicalHash == nil {
+				m.CanonicalHash = []byte{}
+			}
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -40994,6 +41052,40 @@ func (m *NoticeCampaign) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 8:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CanonicalHash", wireType)
+			}
+			var byteLen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				byteLen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if byteLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + byteLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.CanonicalHash = append(m.CanonicalHash[:0], dAtA[iNdEx:postIndex]...)
+			if m.CanonicalHash == nil {
+				m.CanonicalHash = []byte{}
+			}
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -1,0 +1,109 @@
+package partner
+
+import (
+	"cmp"
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"netbank/cluster/journal"
+)
+
+var creates = map[string]string{
+	pathPayments:  orderJSON,
+	pathMandates:  with(termsJSON, `"activation":"code"`),
+	pathCampaigns: noticeWith("双11", "Shop 店"),
+}
+
+// sorted returns a body with sorted names at every depth, and with indentation.
+func sorted(t *testing.T, body string) string {
+	t.Helper()
+	text, err := json.MarshalIndent(reply{body: []byte(body)}.json(t), "", "\t")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func (h *fixture) expectReplay(path, body string, first reply) {
+	h.t.Helper()
+	if r := h.call("POST", path, body); r.Header.Get(headerReplayed) != "true" || string(r.body) != string(first.body) {
+		h.t.Errorf("%s %s: %s, want %s", path, body, r.body, first.body)
+	}
+}
+
+func TestACreateRepeatedAsTheSameJSONGetsTheFirstAnswer(t *testing.T) {
+	for path, body := range creates {
+		h := newPatientFixture(t)
+		first := h.call("POST", path, body)
+		h.expectReplay(path, sorted(t, body), first)
+		h.expectReplay(path, "\ufeff "+body+"\r\n", first)
+		h.expectReplay(path, strings.NewReplacer("店", `\u5E97`, "ame", `\u0061me`, `"tps":500`, `"tps":500.0`).Replace(body), first)
+		expect(t, h.call("POST", path, strings.Replace(sorted(t, body), "Shop ", "Shop", 1)), 422, "IDEMPOTENCY_CONFLICT")
+	}
+}
+
+func TestACreateWithOtherValuesIsNoRepeat(t *testing.T) {
+	f := func(first, second string) {
+		t.Helper()
+		h := newPatientFixture(t)
+		expect(t, h.call("POST", pathPayments, with(orderJSON, first)), 201, "")
+		expect(t, h.call("POST", pathPayments, with(orderJSON, second)), 422, "IDEMPOTENCY_CONFLICT")
+	}
+	const reference = `"remittanceInformationStructured":`
+	f(reference+"12345678901234567890", reference+"12345678901234567891")
+	f(reference+"1.10", reference+"1.1")
+	f(reference+`["a","b"]`, reference+`["b","a"]`)
+	f(reference+`"a",`+reference+`"b"`, reference+`"b",`+reference+`"a"`)
+	f(`"basket":1`, `"basket":2`)
+}
+
+// Hashes of this form are stored, so a new version of the JSON library must not change it.
+func TestCanonicalJSONKeepsItsForm(t *testing.T) {
+	got := canonicalJSON([]byte(`{"b": [1.50, {"z":null, "Z":1E3}], "a": "\u003c\/\u000A\ud83d\ude00"}`))
+	if want := `{"a":"</\n😀","b":[1.50,{"Z":1E3,"z":null}]}`; string(got) != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}
+
+// upgradeStep says which nodes still run 0.4.0.
+type upgradeStep struct{ oldWorker, oldCoordinator bool }
+
+func (s upgradeStep) apply(b *fakeBank) {
+	b.intercept(func(cmd *journal.Command, _ func() (journal.Result, error)) (journal.Result, error) {
+		if create := cmp.Or(cmd.GetCreatePayment(), cmd.GetCreateMandate().GetRequest()); s.oldWorker && create != nil {
+			create.CanonicalHash = nil
+		} else if s.oldWorker {
+			cmd.GetNoticeCampaign().CanonicalHash = nil
+		}
+		batch := &journal.Batch{Version: journal.VersionOf(cmd), Term: 1, StampMs: int64(b.Now()), Commands: []*journal.Command{cmd}}
+		if s.oldCoordinator {
+			batch.Version = min(batch.Version, journal.VersionUptime)
+		}
+		results, _, err := b.machine.Apply(1, batch, nil, nil)
+		return results[0], err
+	})
+}
+
+func TestTheSameBytesGetTheFirstAnswerAtEveryStepOfAnUpgrade(t *testing.T) {
+	steps := []upgradeStep{{true, true}, {false, true}, {true, false}, {false, false}}
+	for path, body := range creates {
+		for _, began := range steps {
+			h := newPatientFixture(t)
+			began.apply(h.bank)
+			first := h.call("POST", path, body)
+			if began.oldCoordinator && h.bank.machine.Needs() > journal.VersionUptime {
+				t.Errorf("%s: the old coordinator cannot read the journal", path)
+			}
+			for _, step := range steps {
+				step.apply(h.bank)
+				expect(t, h.post(path, body), 201, "") // others go on creating
+				h.expectReplay(path, body, first)
+				expect(t, h.call("POST", path, strings.Replace(body, "Shop", "Shoe", 1)), 422, "IDEMPOTENCY_CONFLICT")
+			}
+			if began == (upgradeStep{}) {
+				h.expectReplay(path, sorted(t, body), first)
+			}
+		}
+	}
+}
