@@ -30,7 +30,7 @@ var limitSources = map[string]string{
 	"a session in all":                                                "session AbsoluteLimit",
 	"length of a new password":                                        "session PasswordMin PasswordMax",
 	"validity of a code by message":                                   "cluster/journal CodeFor",
-	"codes by message":                                                "cluster/journal CodesForOne CodeEvery CodesPerHour",
+	"messages with a code":                                            "cluster/journal CodesForOne CodeEvery CodesPerHour",
 	"validity of a reset code":                                        "cluster/journal ResetCodeFor",
 	"time without a change of factors before support's reset code":    "cluster/journal FactorAgeMin",
 	"passkeys of one customer":                                        "cluster/journal Limits.Passkeys",
