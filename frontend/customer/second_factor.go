@@ -175,6 +175,9 @@ func (c *Pages) showChallenge(q *request, a *challenge) {
 		return
 	}
 	sent := c.Sessions.CodeState(q.session, &have, a.confirmable())
+	if q.returnsToEndedCode(a, &sent) && c.redirectToSentCode(q, q.session, &have) {
+		return
+	}
 	if sent.Code.Number != a.bond().Sent.Number {
 		a.bond().Sent = sent.Code
 		if !c.reseal(q, a) {

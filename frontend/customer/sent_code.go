@@ -116,6 +116,13 @@ func (c *Pages) redirectToSentCode(q *request, s *session.Session, have *session
 	return false
 }
 
+// returnsToEndedCode reports whether the customer comes back to the page of a payment's code that is no longer valid. The code for
+// another account may be. Whoever has just entered the old one is told why it failed.
+func (q *request) returnsToEndedCode(a *challenge, sent *session.CodeState) bool {
+	ended := sent.Code.Number != 0 && !sent.Valid
+	return ended && a.consent != nil && a.method == byMessage && string(q.QueryArgs().Peek("why")) != "code-spent"
+}
+
 // offerOtherAccount adds a link to the choice of accounts, to which Back does not lead while a code is valid.
 func (c *Pages) offerOtherAccount(q *request, view *web.Code, sent *session.CodeState) {
 	if sent.Valid && len(q.payable(q.session.Profile)) > 1 {

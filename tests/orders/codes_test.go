@@ -181,9 +181,7 @@ func (s *sequence) reopen(way string) bool {
 	if way == "confirm" {
 		address = strings.Replace(t.link, "?", "/confirm?", 1)
 	} else if way == "first-address" && len(t.codes) > 0 {
-		// The address of another account offers to send a code for that.
-		first := slices.IndexFunc(t.codes, func(c *textedCode) bool { return c.account == t.code(0).account })
-		address = t.codes[first].field.page.URL
+		address = t.codes[0].field.page.URL
 	}
 	b := s.resume()
 	t.browser = b
