@@ -100,8 +100,11 @@ func daysIn(text string, now journal.Millis, offset journal.UTCOffset) (days []j
 		}
 		return []journal.Day{journal.DayOf(journal.MillisOf(at), offset)}
 	}
+	if at, err := parseTime(text); err == nil {
+		return dayOf(at)
+	}
 	for _, layout := range []string{
-		time.RFC3339, "2006-01-02T15:04:05Z0700", time.RFC1123, time.UnixDate,
+		time.RFC1123, time.UnixDate,
 		"2Jan2006", "2 Jan 2006", "2-Jan-2006", "2 January 2006", "Jan 2, 2006", "January 2, 2006", "Jan 2, 2006 3:04:05 PM",
 	} {
 		if at, err := time.ParseInLocation(layout, text, time.FixedZone("CST", int(offset))); err == nil { // several zones are called CST

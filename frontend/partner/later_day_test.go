@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
+
+	"netbank/cluster/journal"
 )
 
 func TestAnUnknownFieldThatAsksForALaterDayIsRefused(t *testing.T) {
@@ -47,5 +50,18 @@ func TestAnUnknownFieldThatAsksForALaterDayIsRefused(t *testing.T) {
 		f(201, "%s", `"booking":{"from":"2027-12-01"}`, `"flight":{"delay":3}`, `"immediate":1`, `"immediate":"Y"`, `"payTime":"143000"`, `"payer":2088123456`)
 		h.expectPost(path, with(body, `"requested.execution.date":"2027-12-01"`), 400, "requested.execution.date")
 		h.expectPost(path, with(body, `"Frqcy":"MNTH"`), 400, "Frqcy")
+	}
+}
+
+func TestALaterDayIsSeenHoweverItsOffsetIsWritten(t *testing.T) {
+	now := journal.MillisOf(time.Date(2027, 1, 2, 1, 0, 0, 0, time.UTC))
+	today := journal.DayOf(now, 0)
+	for text, want := range map[string]journal.Day{
+		"2027-01-02T20:00:00-08": today + 1, "2027-01-02 20:00:00-0800": today + 1, "2027-01-02t20:00:00-08:00": today + 1,
+		"2027-01-03T02:00:00+08": today,
+	} {
+		if days := daysIn(text, now, 0); len(days) != 1 || days[0] != want {
+			t.Errorf("%s is on %v, want %v", text, days, want)
+		}
 	}
 }

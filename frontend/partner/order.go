@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -316,6 +317,7 @@ func (o *order) checkExpiry(now journal.Millis) error {
 
 // parseTime reads a time of RFC 3339. It also takes the offsets +0800 and +08 of ISO 8601, which strftime, Java and PostgreSQL write.
 func parseTime(text string) (at time.Time, err error) {
+	text = strings.ToUpper(strings.Replace(text, " ", "T", 1)) // the RFC allows a space, and small letters
 	for _, layout := range [...]string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07"} {
 		if at, err = time.Parse(layout, text); err == nil {
 			break
