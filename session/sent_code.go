@@ -71,6 +71,7 @@ func (c *Consent) target(session *Session) codeTarget {
 func (c *Change) target(session *Session) codeTarget {
 	bare := *c
 	bare.Bond = Bond{}
+	bare.Password.Sealed = nil // it differs each time that the form is sent, and the message does not name it
 	binding := bare.Challenge()
 	return codeTarget{owner: sessionKey{session.Customer, session.Epoch}, binding: binding[:], subject: c.Subject(), bond: &c.Bond}
 }

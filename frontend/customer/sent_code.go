@@ -125,15 +125,14 @@ func (q *request) returnsToEndedCode(a *challenge, sent *session.CodeState) bool
 
 // offerOtherAccount adds a link to the choice of accounts, to which Back does not lead while a code is valid.
 func (c *Pages) offerOtherAccount(q *request, view *web.Code, sent *session.CodeState) {
-	if sent.Valid && len(q.payable(q.session.Profile)) > 1 {
+	if sent.Valid && !sent.Exhausted && len(q.payable(q.session.Profile)) > 1 {
 		view.OtherAccount = with(q.step("confirm"), insteadParameter, insteadOf(&sent.Code))
 	}
 }
 
 // addCodeState gives a page the field for a valid code or else the button that sends one, and says when a message can be sent.
 func (c *Pages) addCodeState(q *request, view *web.Code, sent *session.CodeState, send *web.Form) {
-	why := string(q.QueryArgs().Peek("why"))
-	neverSent := why == whyUnsent && !sent.Resent
+	neverSent := !sent.Resent && c.rejection(sent.MessageID, 0) != "" // the address may tell of an earlier try
 	if sent.Valid && !neverSent {
 		view.Resend = send
 		until := sent.Code.Expires()
@@ -146,7 +145,7 @@ func (c *Pages) addCodeState(q *request, view *web.Code, sent *session.CodeState
 	}
 	wait := sent.Next.Time().Sub(c.Bank.Now().Time())
 	switch {
-	case why == whyUnsent: // no limit counts another try with the same message
+	case string(q.QueryArgs().Peek("why")) == whyUnsent: // no limit counts another try with the same message
 	case sent.Exhausted:
 		view.Limit = c.text(q, "message-exhausted")
 		view.Exhausted = true

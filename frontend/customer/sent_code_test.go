@@ -75,8 +75,7 @@ func forEachKindOfCode(t *testing.T, test func(*testing.T, *fixture, *browser, c
 			return codeKind{func() page { return v.setsLimit("amount", "777") }, "message", "code", h.says("limit-left")}
 		},
 		"password": func(h *fixture, v *browser) codeKind {
-			p := v.asks(password, newPassword, newPassword)
-			return codeKind{func() page { return v.open(p.address) }, "message", "code", h.says("password-changed")}
+			return codeKind{func() page { return v.asks(password, newPassword, newPassword) }, "message", "code", h.says("password-changed")}
 		},
 		"reset": func(h *fixture, v *browser) codeKind {
 			code := h.callsSupport()
@@ -130,6 +129,7 @@ func TestSentCode_HasItsFieldOnEveryWayBack(t *testing.T) {
 			v.open(before.address).want(t, 200, codeField)
 			k.begin().want(t, 200, codeField)
 		}
+		v.open(with(before.address, "why", whyUnsent)).want(t, 200, codeField)
 		h.wantMessages(t, 1)
 		v.follow(v.submit(k.begin(), k.enter, "code", code)).want(t, 200, k.done)
 	})
@@ -218,6 +218,7 @@ func TestSentCode_IsBoundToItsAccountAndSession(t *testing.T) {
 		h.bank.Skip(30 * time.Second)
 		thief := h.browser()
 		p, _ = thief.sendsCode(t, thief.signIn(link, "anna"), "account", second)
+		p.wantNot(t, h.says("other-account")) // no message is left for it
 		thief.follow(thief.submit(p, "code", "code", code)).want(t, 200, h.says("alert-message-wrong"))
 		h.wantState(id, journal.StateReceived)
 	})
