@@ -138,7 +138,8 @@ func (c *testCluster) forgeLinks() {
 	c.everywhere(len(forged), func(addr string, n int) {
 		h := c.hand(addr)
 		at := forged[n%len(forged)]
-		for _, p := range []*shown{h.tries(http.MethodGet, at, nil), h.tries(http.MethodPost, strings.Replace(at, "?", "/cancel?", 1), nil)} {
+		path, query, _ := strings.Cut(at, "?")
+		for _, p := range []*shown{h.tries(http.MethodGet, at, nil), h.tries(http.MethodPost, path+"/cancel?"+query, nil)} {
 			if p.Status < 400 || strings.Contains(string(p.Body), "System Shop") || strings.Contains(string(p.Body), "Somebody else") {
 				c.T.Errorf("a forged link is answered with %d at %s", p.Status, addr)
 			}
