@@ -60,7 +60,9 @@ func checkHoldContract(c *contract) {
 		c.check(h, "POST", closeManyPath, "", j.closingLost(), status)
 	}
 	j.behind = nil
-	for path, body := range map[string]string{releasePath: reason, closeManyPath: j.closingLost()} {
+	bodies := map[string]string{releasePath: reason, closeManyPath: j.closingLost()}
+	for _, path := range []string{releasePath, closeManyPath} { // during the hold, a booking without an ID would stay open
+		body := bodies[path]
 		c.check(h, "POST", path, "", `{}`, 400)
 		c.check(h, "POST", path, "", body, 403, "Sec-Fetch-Site", "cross-site")
 		for status, err := range map[int]error{500: errors.New("broken"), 504: cluster.ErrUnknown} {
