@@ -2,7 +2,6 @@ package customer
 
 import (
 	"errors"
-	"math"
 	"strconv"
 	"time"
 
@@ -150,8 +149,7 @@ func (c *Pages) addCodeState(q *request, view *web.Code, sent *session.CodeState
 		view.Limit = c.text(q, "message-exhausted")
 		view.Exhausted = true
 	case wait > time.Minute:
-		minutes := strconv.Itoa(int(math.Ceil(wait.Minutes())))
-		view.Limit = c.text(q, "message-hourly", "Time", c.at(q, sent.Next, "15:04:05 MST"), "Minutes", minutes)
+		view.Limit = c.text(q, "message-hourly", "Time", c.at(q, sent.Next, "15:04:05 MST"), "Minutes", minutes(wait))
 	case wait > 0:
 		view.Wait = seconds(wait)
 		c.allowScript(q, &view.Frame)
