@@ -69,8 +69,9 @@ type Config struct {
 // Monitor keeps the verdict and the last seconds. Its methods are safe for concurrent use.
 type Monitor struct {
 	Config
-	sampler sampler         // used only by Run
-	logged  verdict.Finding // the last verdict in the log of this leader; used only by Run
+	sampling sync.Mutex // guards sampler and logged; taken before lock
+	sampler  sampler
+	logged   verdict.Finding // the last verdict in the log of this leader
 
 	lock     sync.Mutex       // guards the fields below
 	seconds  []verdict.Second // oldest first; elements never change
@@ -133,6 +134,14 @@ func (m *Monitor) readLocal() {
 
 func (m *Monitor) look() {
 	m.readLocal()
+	m.Update()
+}
+
+// Update samples now, without waiting for Run's next look. A node calls it before it serves, because payments count only from
+// the first reading on.
+func (m *Monitor) Update() {
+	m.sampling.Lock()
+	defer m.sampling.Unlock()
 	now := m.now()
 	if !m.Node.Leading() {
 		m.logged = verdict.Finding{}

@@ -151,7 +151,10 @@ func TestASecondIsTheDifferenceOfTheTotals(t *testing.T) {
 	shop.Ended[journal.CauseOverLimit], shop.Ended[journal.CauseExpired] = 2, 5
 	shop.Latency[4], shop.Latency[10], shop.Latency[journal.LatencyBuckets-1] = 1, 1, 1              // 100 ms, 6 s, and an hour in doubt
 	shop.NotCreated, shop.Refused[journal.RefusedBusy], shop.Ended[journal.CauseDeclined] = 34, 9, 3 // five of the refusals are the pages'
-	got := secondOf(statistics{map[journal.PartnerID]journal.Tally{7: shop}, 2, 11}, statistics{map[journal.PartnerID]journal.Tally{7: before}, 5, 10})
+	got := secondOf(
+		statistics{totals: map[journal.PartnerID]journal.Tally{7: shop}, inDoubt: 2, confirmed: 11},
+		statistics{totals: map[journal.PartnerID]journal.Tally{7: before}, inDoubt: 5, confirmed: 10},
+	)
 	if got.RefusedPartners != 4 || got.DeclinedByCore != 3 || got.Doubted != -3 || got.Confirmed != 1 {
 		t.Errorf("%+v", got)
 	}

@@ -42,17 +42,20 @@ func (s *sampler) follow(n Node, now time.Time) {
 type statistics struct {
 	totals             map[journal.PartnerID]journal.Tally // nil: there are no statistics
 	inDoubt, confirmed int
+	young              bool // counting began within readingAgeMax
 }
 
 // read returns a reading, and adds what follows from the statistics to facts, unless that is nil.
 func read(n Node, facts *verdict.Facts) (r statistics) {
 	var declines []journal.Decline
-	from := n.Now() - verdict.SecondsKept*1000
+	now := n.Now()
+	from := now - verdict.SecondsKept*1000
 	_ = n.Statistics(func(s journal.Statistics) { // a worker has none
 		if s.Since() == 0 {
 			return
 		}
 		r = statistics{totals: make(map[journal.PartnerID]journal.Tally), inDoubt: s.InDoubt()}
+		r.young = now.Time().Sub(s.Since().Time()) <= readingAgeMax
 		s.Totals(func(p journal.PartnerID, c *journal.ByChannel) {
 			r.totals[p] = c.Sum()
 			if p != RehearsalPartner {
@@ -85,6 +88,9 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	var facts verdict.Facts
 	totals, status, members := read(c.Node, &facts), c.Node.Status(), c.Members()
 	var second verdict.Second
+	if s.last.totals == nil && totals.young { // the totals began at zero since the last reading
+		s.last = statistics{totals: map[journal.PartnerID]journal.Tally{}, inDoubt: totals.inDoubt}
+	}
 	if s.last.totals != nil && now.Sub(s.readAt) <= readingAgeMax {
 		second = secondOf(totals, s.last)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"netbank/bench/flow"
 	"netbank/internal/exit"
 )
 
@@ -137,5 +138,22 @@ func TestRestart_ACoordinatorWhosePeersAreDownWasNotRemoved(t *testing.T) {
 		alone := startAt(b, "node3", nodes[2].peer)
 		time.Sleep(10 * time.Second)
 		alone.says("status", "Start nodes 1, 2 again", "removed")
+	})
+}
+
+func TestStatus_CountsThePaymentsOfANodesFirstMoment(t *testing.T) {
+	t.Parallel()
+	Run(t, func(b *Bank) {
+		f := func(customer int, key string) {
+			b.Pay(b.Customer(customer), key, flow.ToldSettled)
+			time.Sleep(2 * time.Second)
+			b.Operate(0, []string{"status"}, " 1 offered, 1 settled")
+		}
+		f(0, "new")
+		b.Restart()
+		f(1, "restarted")
+		b.Node.Kill()
+		b.Start()
+		f(2, "crashed")
 	})
 }
