@@ -106,7 +106,7 @@ func (f *folder) render(name string, values any) []byte {
 	var text strings.Builder
 	steps := 0
 	funcs := template.FuncMap{"sh": cli.Quoted, "program": cli.Program, "step": func() int { steps++; return steps }}
-	t, err := template.New(name).Funcs(funcs).ParseFS(templates, "templates/"+name, "templates/shared.txt")
+	t, err := template.New(name).Funcs(funcs).ParseFS(templates, "templates/"+name, "templates/shared.txt", "templates/functions.sh")
 	if err == nil {
 		err = t.Execute(&text, values)
 	}
