@@ -1,4 +1,4 @@
-// Package systemd embeds the unit from which `netbank init` makes those of a bank.
+// Package systemd embeds the units from which `netbank init` makes those of a bank.
 package systemd
 
 import _ "embed"
@@ -7,3 +7,8 @@ import _ "embed"
 //
 //go:embed netbank-coordinator.service
 var Coordinator string
+
+// Worker is netbank-worker.service.
+//
+//go:embed netbank-worker.service
+var Worker string

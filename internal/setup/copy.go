@@ -1,11 +1,9 @@
 package setup
 
 import (
-	"fmt"
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -43,31 +41,10 @@ func (w *writer) list(folder string) (names []string) {
 	return names
 }
 
-var (
-	configFlag = regexp.MustCompile(`--config (\S+)/` + NodeFile)
-	dataDir    = regexp.MustCompile(`(?m)(?:--data-dir|^data-dir:) +["']?([^"'\s]+)`)
-)
-
-// readUnit returns the unit in a node's folder, and completes s from it.
-func (w *writer) readUnit(s *service) (unit string) {
-	for _, name := range w.list(s.Folder) {
-		if strings.HasSuffix(name, ".service") {
-			s.Unit, unit = name, w.readText(path.Join(s.Folder, name))
-		}
-	}
-	home, data := configFlag.FindStringSubmatch(unit), dataDir.FindStringSubmatch(unit+w.readText(path.Join(s.Folder, NodeFile)))
-	if home == nil || data == nil {
-		w.fail(fmt.Errorf("%s lacks a unit with --config, or data-dir; restore them as `netbank init` wrote them", s.Folder))
-		return ""
-	}
-	s.Program, s.Home, s.DataDir = "netbank", home[1], data[1]
-	return unit
-}
-
 // copyNode writes the folder of a node as a copy of another, with its own settings, unit and certificates.
-func (w *writer) copyNode(model service, n node, config, unit string) {
+func (w *writer) copyNode(model service, n node, config, dropIn string) {
 	from := model.Folder
-	unit = strings.NewReplacer("--config "+model.Home, "--config "+n.Home, "--data-dir "+model.DataDir, "--data-dir "+n.DataDir).Replace(unit)
+	dropIn = strings.NewReplacer("--config "+model.Home, "--config "+n.Home, "--data-dir "+model.DataDir, "--data-dir "+n.DataDir).Replace(dropIn)
 	contents := map[string][]byte{NodeFile: []byte(config)}
 	for name, names := range map[string][]string{"operator": {n.Host, sharedName}, "partner": {n.Host}} {
 		if w.operators.Signed([]byte(w.read(path.Join(from, name+".pem")))) {
@@ -77,7 +54,7 @@ func (w *writer) copyNode(model service, n node, config, unit string) {
 			w.note("%s.pem is not from the authority in ca, so it was copied. Replace it if it does not fit %s.", name, n.Host)
 		}
 	}
-	omitted := []string{"install.sh", joinTokenFile}
+	omitted := []string{installFile, joinTokenFile}
 	if n.Worker {
 		omitted = append(omitted, path.Base(w.settings(from)["archive-credentials"]))
 	}
@@ -90,9 +67,6 @@ func (w *writer) copyNode(model service, n node, config, unit string) {
 		}
 		w.write(path.Join(n.Folder, name), secret, contents[name])
 	}
-	if n.Joins {
-		files = append(files, joinTokenFile)
-	}
-	w.write(path.Join(n.Folder, n.Unit), public, []byte(unit))
-	w.installScript(n.service, files)
+	w.writeUnit(n.service, dropIn)
+	w.installScript(n.service)
 }

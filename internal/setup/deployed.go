@@ -3,7 +3,6 @@ package setup
 import (
 	"fmt"
 	"net"
-	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -11,32 +10,7 @@ import (
 
 	"netbank/deploy/haproxy"
 	"netbank/deploy/prometheus"
-	"netbank/deploy/systemd"
 )
-
-// unit returns the coordinator's unit with another command, and without its file of flags.
-func unit(description, zone, archive, command string) []byte {
-	_, body, _ := strings.Cut(systemd.Coordinator, "[Unit]\n")
-	text := []byte("[Unit]\n")
-	for line := range strings.Lines(body) {
-		switch key, _, _ := strings.Cut(line, "="); key {
-		case "Description":
-			line = "Description=" + description + "\n"
-		case "Environment", "EnvironmentFile":
-			continue
-		case "ReadWritePaths":
-			if path.IsAbs(archive) {
-				line = "ReadWritePaths=-" + archive + "\n"
-			}
-		case "ExecStart":
-			if line = "ExecStart=" + command + "\n"; zone != "" {
-				line = "Environment=TZ=" + zone + "\n" + line
-			}
-		}
-		text = append(text, line...)
-	}
-	return text
-}
 
 // haproxy writes the deployed configuration, behind lines that set its variables.
 func (w *writer) haproxy() {

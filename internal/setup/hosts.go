@@ -56,6 +56,9 @@ func changeHosts(o *Options, out io.Writer) error {
 	case o.Renew:
 		text = "renew.txt"
 		c.renew()
+	case o.Upgrade:
+		text = "upgrade.txt"
+		c.upgradeUnits()
 	case len(o.Standby) > 0:
 		text = "standby.txt"
 		c.addStandbys()
@@ -65,9 +68,7 @@ func changeHosts(o *Options, out io.Writer) error {
 		c.monitoring()
 		c.description()
 	}
-	if !c.plan.Local && !o.Renew {
-		c.write("deploy.sh", script, c.render("deploy.sh", c.plan))
-	}
+	c.updateScripts()
 	c.writeJSON(BankFile, public, c.bank)
 	kept := path.Join(replacedFolder, time.Now().UTC().Format("20060102T150405.000Z"))
 	steps := c.render(text, struct {
@@ -95,6 +96,8 @@ func (o *Options) onlyHosts() error {
 	switch usual.Dir = o.Dir; {
 	case o.Renew:
 		usual.Renew = true
+	case o.Upgrade:
+		usual.Upgrade = true
 	case o.Replace != "":
 		usual.Replace, usual.ForRestore, usual.AfterRestore = o.Replace, o.ForRestore, o.AfterRestore
 	case o.Add != "":
@@ -103,7 +106,7 @@ func (o *Options) onlyHosts() error {
 		usual.Standby = o.Standby
 	}
 	if fmt.Sprint(usual) != fmt.Sprint(*o) {
-		return errors.New("for an existing bank, --standby, --renew, --replace or --add takes no other flag than --dir, because the settings of its nodes apply")
+		return errors.New("for an existing bank, --standby, --renew, --upgrade, --replace or --add takes no other flag than --dir, because the settings of its nodes apply")
 	}
 	return nil
 }
@@ -124,13 +127,16 @@ func (c *hostChange) load() (err error) {
 		}
 	}
 	if c.bank.SimulatedCore != "" {
-		p.Simulated = &service{Folder: CoreFolder, Host: addressOf(c.bank.SimulatedCore).Host}
+		p.Simulated = simulatedCore(addressOf(c.bank.SimulatedCore).Host)
 	}
 	for i, n := range c.bank.Nodes {
 		p.Nodes = append(p.Nodes, n.placed(i+1))
 	}
 	for i, n := range c.bank.Standbys {
 		p.Standbys = append(p.Standbys, n.placed(i+1))
+	}
+	if p.Upgrade {
+		return nil
 	}
 	if p.Renew {
 		return cmp.Or(c.loadAuthority(operatorsCA, &c.operators), c.loadAuthority(partnersCA, &c.partners))
@@ -246,7 +252,7 @@ func addressOf(text string) address {
 // node writes the folder of the new coordinator.
 func (c *hostChange) node() {
 	n, from := &c.New, c.plan.Nodes[c.model].service
-	unit := c.readUnit(&from)
+	dropIn := c.readUnit(&from)
 	n.Program, n.Home, n.Unit, n.DataDir, n.Joins = from.Program, from.Home, from.Unit, from.DataDir, !c.plan.ForRestore
 	if c.Old == "" && c.plan.Local { // beside the model
 		number := "-" + strconv.Itoa(n.Number)
@@ -256,7 +262,7 @@ func (c *hostChange) node() {
 	if n.Joins {
 		config += "# A node joins the running cluster with this token. Ignored once there is a journal.\njoin-token-file: " + joinTokenFile + "\n"
 	}
-	c.copyNode(from, *n, config, unit)
+	c.copyNode(from, *n, config, dropIn)
 }
 
 // pairedServers finds the servers of HAProxy's file that come in twos, since a new bank has an odd number of nodes.

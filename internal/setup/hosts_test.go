@@ -43,7 +43,7 @@ func TestANewHostGetsTheOldOnesSettingsAndItsPlace(t *testing.T) {
 	f(node+NodeFile, "core-acquirer: \"4711\"\n", "bootstrap-expect")
 	f(node+NodeFile, `core-addr: "10.0.0.1:8583"`)
 	f(node+"netbank-coordinator.service", "TZ=Asia/Shanghai")
-	f(node+"install.sh", "gateway.token")
+	f(node+"gateway.token", "secret")
 	f(node+"kek", string(first["ca/kek"]))
 	for _, name := range []string{"haproxy/haproxy.cfg", "prometheus/prometheus.yml", OperatorEnvFile, "deploy.sh", BankFile} {
 		f(name, "new.bank.example", "10.0.0.3")

@@ -59,6 +59,16 @@ type service struct {
 	Worker  bool
 }
 
+// Coordinator reports whether the service has a vote.
+func (s service) Coordinator() bool { return !s.Worker && s.Folder != CoreFolder }
+
+func simulatedCore(host string) *service {
+	return &service{
+		Folder: CoreFolder, Host: host, Home: "/etc/netbank/simulated-core",
+		Unit: "netbank-simulated-core.service", Program: "netbank-lab", DataDir: "/var/lib/netbank/simulated-core",
+	}
+}
+
 // node is a coordinator or a standby worker.
 type node struct {
 	service
@@ -102,10 +112,7 @@ func newPlan(o *Options) (*plan, error) {
 	}
 	p.placeNodes(hosts)
 	if p.Core = (address{numeric(hosts[0]), p.port(corePort, 4*len(hosts))}); o.CoreAddress() == "" {
-		p.Simulated = &service{
-			Folder: CoreFolder, Host: hosts[0], Home: "/etc/netbank/simulated-core",
-			Unit: "netbank-simulated-core.service", Program: "netbank-lab", DataDir: "/var/lib/netbank/simulated-core",
-		}
+		p.Simulated = simulatedCore(hosts[0])
 	}
 	if err := p.placeEntrance(hosts); err != nil {
 		return nil, err
@@ -213,17 +220,6 @@ func (p *plan) ArchiveDir() string {
 		return cmp.Or(p.Archive, "../../archive")
 	}
 	return cmp.Or(p.Archive, "/mnt/netbank-archive")
-}
-
-// Services returns the core and the coordinators, in the order in which they are started.
-func (p *plan) Services() (all []service) {
-	if p.Simulated != nil {
-		all = append(all, *p.Simulated)
-	}
-	for _, n := range p.Nodes {
-		all = append(all, n.service)
-	}
-	return all
 }
 
 // names returns what a server's certificate must contain: its own hosts, and those by which the bank is known.

@@ -66,21 +66,19 @@ func (p *plan) placeStandbys() error {
 // NewStandbys returns the workers of --standby.
 func (p *plan) NewStandbys() []node { return p.Standbys[len(p.Standbys)-len(p.Standby):] }
 
-var archiveInUnit = regexp.MustCompile(`(?m)^(#.*\n)*ReadWritePaths=.*\n`)
-
 // standbys writes the folders of the new standbys, as copies of the first coordinator's.
 func (w *writer) standbys() {
 	p := w.plan
 	for _, n := range p.NewStandbys() {
 		from := p.Nodes[0].service
-		unit := strings.Replace(w.readUnit(&from), "netbank coordinator", "netbank standby worker", 1)
+		dropIn := strings.Replace(w.readUnit(&from), "netbank coordinator", "netbank standby worker", 1)
 		config := without(w.readText(path.Join(from.Folder, NodeFile)), coordinatorKeys+"|data-dir")
 		data := n.DataDir
 		if p.Local {
 			config, data = without(config, "metrics-addr"), "data"
 		}
 		config = n.readdress(config, "standby worker") + fmt.Sprintf(standbySettings, data, n.Operator) + p.joinList()
-		w.copyNode(from, n, config, archiveInUnit.ReplaceAllString(unit, ""))
+		w.copyNode(from, n, config, dropIn)
 	}
 }
 
@@ -171,9 +169,6 @@ func (c *hostChange) addStandbys() {
 	if !strings.Contains(c.read(alertsFile), "NetbankStandbyDown") {
 		c.write(alertsFile+".new", public, prometheus.Alerts)
 		c.note("%s knows no standby workers. Replace it by %[1]s.new, with your own changes, here and on Prometheus's machine.", alertsFile)
-	}
-	if name := HAProxyFolder + "/install.sh"; !c.plan.Local && !strings.Contains(c.read(name), standbyState) { // as 0.3.0 wrote it
-		c.write(name, script, c.render("haproxy.sh", c.plan))
 	}
 	for _, n := range c.plan.NewStandbys() {
 		c.bank.Standbys = append(c.bank.Standbys, n.described())

@@ -62,7 +62,7 @@ func TestStandbysAreInAllFilesAndFollowTheCoordinators(t *testing.T) {
 		b.has(haproxyFile, host+":8080 port 9090", host+":8443 port 9090")
 		b.has("haproxy/"+standbyState, "customers 0 standby-"+host, "partners 0 standby-"+host)
 		b.has(prometheusFile, "{role: standby}\n        targets: ['"+host+":9090']")
-		b.has("deploy.sh", "on "+host+" workers/"+host)
+		b.has("deploy.sh", `"$1" `+host+" workers/"+host)
 		b.has(BankFile, "https://"+host+":9090")
 	}
 	newBankFolder(t, "--hosts=a --standby=b").has("printed", "no customers without a balancer", "https://b:9090/readyz")
@@ -90,7 +90,7 @@ func TestStandbysOnLoopbackTakeThePlaceOfLocalWorkers(t *testing.T) {
 func TestTheStepsOfARestoreNeitherRemoveANodeNorOpenTheBank(t *testing.T) {
 	b := newBankFolder(t, threeHosts)
 	b.run("--replace=10.0.0.1=10.0.0.4 --for-restore")
-	b.has("nodes/10.0.0.4/install.sh", "systemctl enable", "!token;")
+	b.has("nodes/10.0.0.4/install.sh", "systemctl start", "!token;")
 	b.run("--replace=10.0.0.2=10.0.0.5 --after-restore")
 	b.has("printed", "deploy.sh nodes/10.0.0.5\n", "!cluster remove")
 }
@@ -106,7 +106,10 @@ func TestNodesGetTheBanksConnectionsWithTheirFiles(t *testing.T) {
 		--archive=s3://bucket/bank --archive-endpoint=https://s3.bank.example --archive-credentials=s3 --archive-virtual-hosted`)
 	for _, folder := range []string{"nodes/10.0.0.3/", "workers/10.0.0.21/"} {
 		b.has(folder+NodeFile, `core-url: "https://core.bank.example"`, `core-acquirer: "0047"`, "core-key: core-key.pem", "token-file: message-gateway-token\n", "!core-addr")
-		b.has(folder+"install.sh", "core-api-key core-ca.pem core-cert.pem core-key.pem")
+		b.has(folder+"core-api-key", "hush")
+		for _, name := range []string{"core-ca.pem", "core-cert.pem", "core-key.pem"} {
+			b.has(folder+name, "-----BEGIN")
+		}
 		b.has(folder+"message-gateway-token", "hush")
 	}
 	b.has("nodes/10.0.0.3/"+NodeFile, "core-capacity: 800\n", "archive-credentials: archive-credentials\n")

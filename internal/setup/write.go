@@ -7,7 +7,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"netbank/cluster/kek"
@@ -67,7 +66,7 @@ func Write(o *Options, out io.Writer) error {
 		return exit.Usage("--for-restore and --after-restore need --replace; name the coordinator with it")
 	}
 	_, absent := os.Stat(filepath.Join(o.Dir, BankFile))
-	if o.Renew || o.Replace != "" || o.Add != "" || len(o.Standby) > 0 && absent == nil {
+	if o.Renew || o.Upgrade || o.Replace != "" || o.Add != "" || len(o.Standby) > 0 && absent == nil {
 		return changeHosts(o, out)
 	}
 	p, err := newPlan(o)
@@ -94,7 +93,7 @@ func Write(o *Options, out io.Writer) error {
 	w.prometheus()
 	w.test()
 	if !p.Local {
-		w.write("deploy.sh", script, w.render("deploy.sh", p))
+		w.deployScript(p.bank())
 	}
 	steps := w.render("README.txt", struct {
 		*plan
@@ -180,26 +179,9 @@ func (w *writer) nodes(token []byte) {
 
 // service adds a unit to a folder, and the script that installs the folder's files.
 func (w *writer) service(s service, description string, args ...string) {
-	var files []string
-	for _, file := range w.created {
-		if filepath.Dir(file) == filepath.Join(w.dir, s.Folder) {
-			files = append(files, filepath.Base(file))
-		}
-	}
-	slices.Sort(files)
-	program := "/usr/local/bin/" + s.Program
-	if self, err := os.Executable(); err == nil && cli.Quoted(self) == self {
-		program = filepath.Join(filepath.Dir(self), s.Program)
-	}
-	w.write(path.Join(s.Folder, s.Unit), public, unit(description, w.plan.TimeZone, w.plan.Archive, program+" "+strings.Join(args, " ")))
-	w.installScript(s, files)
-}
-
-func (w *writer) installScript(s service, files []string) {
-	w.write(path.Join(s.Folder, "install.sh"), script, w.render("install.sh", struct {
-		service
-		Files string
-	}{s, strings.Join(files, " ")}))
+	command := filepath.Join(programDir(), s.Program) + " " + strings.Join(args, " ")
+	w.writeUnit(s, w.plan.dropIn(description, command))
+	w.installScript(s)
 }
 
 // test writes a partner and a customer for test payments. Nothing imports them unless an operator asks for it.

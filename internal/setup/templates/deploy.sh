@@ -1,24 +1,141 @@
 #!/bin/sh
-# Copies each machine's folder to it, and starts what belongs there. You need to log in with ssh, as root or as a user of
-# sudo without a password; SSH_USER names another user than ssh's default. The script can be repeated.
+# Checks each machine's folder there, and then installs and starts them one after the other. It stops at the first failure, and can be
+# repeated. A node whose files change is restarted; a file that was changed on its machine stays.
 # With arguments, such as nodes/10.0.0.4 haproxy, it installs only these folders.
+# You need to log in with ssh, as root or as a user of sudo without a password; SSH_USER names another user than ssh's default.
+# WAIT_SECONDS is how long a node may take to become ready.
 set -eu
 cd "$(dirname "$0")"
-only="$*"
-for folder; do [ -f "$folder/install.sh" ] || { echo "$PWD has no $folder/install.sh" >&2; exit 1; }; done
+fail() { echo "$1" >&2; exit 1; }
+{{template "checksum"}}
 
-# on HOST FOLDER runs the folder's install.sh as root, in a temporary copy.
-on() {
-	case " ${only:-$2} " in *" $2 "* | *" $2/ "*) ;; *) return 0 ;; esac
-	tar -C "$2" -cf - . | ssh "${SSH_USER:+$SSH_USER@}$1" \
-		'dir=$(mktemp -d) && trap "rm -rf $dir" EXIT && cd "$dir" && tar -xf - && $([ "$(id -u)" = 0 ] || echo sudo -n) sh install.sh'
+# Each of these calls a function for some machines, with the host, the folder and a node's operator port.
+core() {
+	{{with .Simulated}}"$1" {{.Host}} {{.Folder}}{{else}}:{{end}}
 }
-{{range .Services}}
-on {{.Host}} {{.Folder}}
+coordinators() {
+{{- range .Nodes}}
+	"$1" {{.Host}} {{.Folder}} 'https://{{.Operator}}'
 {{- end}}
+}
+balancers() {
 {{- range .Balancers}}
-on {{.}} haproxy
+	"$1" {{.}} haproxy
+{{- else}}
+	:
 {{- end}}
+}
+workers() {
 {{- range .Standbys}}
-on {{.Host}} {{.Folder}}
+	"$1" {{.Host}} {{.Folder}} 'https://{{.Operator}}'
+{{- else}}
+	:
 {{- end}}
+}
+all() { for group in core coordinators balancers workers; do "$group" "$1"; done; }
+{{range .OperatorEnv}}
+export {{sh .}}
+{{- end}}
+PATH=$PATH:{{sh .ProgramDir}}
+patience=${WAIT_SECONDS:-120}
+case $patience in *[!0-9]* | 0?*) fail "WAIT_SECONDS is $patience; write a number such as 600" ;; esac
+
+folder_of() { echo "$2"; }
+folders=$(all folder_of)
+[ $# = 0 ] || folders=$(printf '%s\n' "$@" | sed 's|/$||')
+for folder in $folders; do
+	all folder_of | grep -xF -- "$folder" >/dev/null || fail "no machine gets $folder; the folders are $(all folder_of | uniq | xargs)"
+done
+chosen() { echo "$folders" | grep -qxF "$1"; }
+
+# on HOST FOLDER [MODE] runs the folder's install.sh as root, in a temporary copy.
+on() {
+	chosen "$2" || return 0
+	earlier=$(for file in replaced/*/"$2"/*; do [ ! -f "$file" ] || checksum "$file"; done | sort -u | tr '\n' ,)
+	tar -C "$2" -chf - . | ssh "${SSH_USER:+$SSH_USER@}$1" 'dir=$(mktemp -d) && trap "rm -rf $dir" EXIT && cd "$dir" && tar -xf - &&' \
+		'$([ "$(id -u)" = 0 ] || echo sudo -n)' env "machine=$1" "earlier=$earlier" sh install.sh "${3:-}"
+}
+
+# await SECONDS COMMAND... repeats a command until it succeeds. If it never does, its last output is shown.
+await() {
+	end=$(($(date +%s) + $1))
+	shift
+	until said=$("$@" 2>&1); do
+		[ "$(date +%s)" -lt "$end" ] || { echo "$said" >&2; return 1; }
+		sleep 0.5
+	done
+}
+
+ready() { netbank status --operator "$1"; }
+stands_by() {
+	nodes=$(netbank cluster status --operator "$1") || true
+	echo "$nodes"
+	echo "$nodes" | grep -qE '^[0-9]+\* +worker +up +(yes|standby) '
+}
+
+stopped="deploy.sh has stopped; mend that, and run it again"
+check() { on "$1" "$2" check || fail "$1: the check of $2 has failed, so no machine was changed"; }
+deploy() { on "$1" "$2" || fail "$1: $2 has failed, and $stopped"; }
+
+# Coordinators that are down start first, and without waiting, because they may need each other for a quorum.
+restarts=
+start_coordinator() {
+	status=0
+	on "$1" "$2" || status=$?
+	case $status in
+	0) ;;
+	75) restarts="$restarts $2" ;;
+	*) fail "$1: $2 has failed, and $stopped" ;;
+	esac
+}
+needs_restart() { case "$restarts " in *" $1 "*) ;; *) return 1 ;; esac; }
+
+# Some coordinators of a closed bank, as in a restore, cannot become ready by themselves.
+if_ready() { ! ready "$3" >/dev/null 2>&1 || echo "$1"; }
+if_left_out() { chosen "$2" || echo "$1"; }
+expects_quorum() { [ -z "$(coordinators if_left_out)" ] || [ -n "$(coordinators if_ready)" ]; }
+
+# await_node HOST TEST URL
+await_node() {
+	await "$patience" "$2" "$3" || fail "$1: the node is not ready after $patience s, and $stopped"
+	echo "$1: the node is ready"
+}
+
+await_coordinator() {
+	chosen "$2" || return 0
+	! needs_restart "$2" || return 0
+	if expects_quorum; then
+		await_node "$1" ready "$3"
+	else
+		echo "$1: the node is not ready, and neither is any other coordinator"
+	fi
+}
+
+require_other() { [ "$2" = "$restarting" ] || await 10 ready "$3" || fail "$1 is not ready, so $refusal"; }
+restart_coordinator() {
+	needs_restart "$2" || return 0
+	restarting=$2
+	refusal="$1 was not restarted, and $stopped.
+If the bank can do without $1, stop its node yourself; deploy.sh then starts it with the new files."
+	coordinators require_other
+	await 10 netbank cluster status || fail "The quorum has no node to spare, so $refusal"
+	on "$1" "$2" restart || fail "$1: $2 has failed, and $stopped"
+	await_node "$1" ready "$3"
+}
+
+deploy_worker() {
+	chosen "$2" || return 0
+	deploy "$1" "$2"
+	await_node "$1" stands_by "$3"
+}
+
+command -v netbank >/dev/null || fail "netbank is not installed here; deploy.sh needs it to ask the nodes"
+exec 9<.
+! command -v flock >/dev/null || flock -n 9 || fail "another deploy.sh is running in $PWD; wait until it has ended"
+all check
+core deploy
+coordinators start_coordinator
+coordinators await_coordinator
+coordinators restart_coordinator
+balancers deploy
+workers deploy_worker

@@ -26,13 +26,16 @@ cp -a "$home/." "$staged"
 # recorded FILE TARGET reports whether FILE is what was last installed as TARGET.
 recorded() { grep -qsxF "$(checksum "$1") $2" "$record"; }
 
+# from_folder TARGET reports whether the machine's file is one that the folder has had.
+from_folder() { case $earlier in *"$(checksum "$1")"*) ;; *) recorded "$1" "$1" ;; esac; }
+
 # replaces FILE TARGET reports whether the folder's FILE must be installed. It ends the script if both were changed.
 replaces() {
 	[ -e "$2" ] || return 0
 	! cmp -s "$1" "$2" || return 1
 	! recorded "$2" "$2" || return 0
 	! recorded "$1" "$2" || return 1
-	case $earlier in *"$(checksum "$2")"*) return 0 ;; esac
+	! from_folder "$2" || return 0
 	fail "$2 exists and differs from the folder's, and may have been changed here, so nothing was changed.
 To keep it, copy it into the folder. To install the folder's, move it away."
 }

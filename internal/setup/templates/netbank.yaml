@@ -1,5 +1,9 @@
 # A coordinator on {{.Node.Host}}. The keys are the flags of `netbank serve --help-all`. Paths are relative to this file.
+{{- if .Local}}
 # After a change, run `netbank config check --config netbank.yaml`, and restart one node at a time.
+{{- else}}
+# Change it in the bank's folder, and run deploy.sh, which checks it and restarts one node at a time.
+{{- end}}
 
 # This node.
 data-dir: {{if .Local}}data{{else}}{{.Node.DataDir}}{{end}}
@@ -23,7 +27,7 @@ prefix-cookies: true
 
 # The journal is copied here twice a second. All coordinators must share this storage, and it must outlive their disks.
 {{- if not .InS3}}
-# For another directory, change ReadWritePaths in the unit too. For S3, see docs/backup.md#the-archive.
+# For a directory that is not below /mnt, or for S3, see docs/backup.md#the-archive.
 {{- end}}
 archive: {{printf "%q" .ArchiveDir}}{{.Given "archive-"}}
 # A new snapshot waits until the log since the last one has this percentage of its size.

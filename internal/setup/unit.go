@@ -1,0 +1,152 @@
+package setup
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"netbank/deploy/systemd"
+	"netbank/internal/cli"
+)
+
+// The unit in a folder has two parts: a copy of the package's, and from dropInMarker on, what init adds. install.sh cuts it there.
+const (
+	dropInMarker = "# What netbank init adds."
+	unitHeading  = "# Where the package has a unit of this name, only the last part of this file is installed, as a drop-in. So make your changes at the end.\n"
+)
+
+var (
+	// packagedCommand is what the drop-in replaces, with its comments.
+	packagedCommand = regexp.MustCompile(`(?m)^(#.*\n)*(Description|Environment|EnvironmentFile|ExecStart)=.*\n`)
+	writablePaths   = regexp.MustCompile(`(?m)^(#.*\n)*ReadWritePaths=.*\n`)
+	// retiredLine is one of the package's unit that earlier releases have copied.
+	retiredLine = regexp.MustCompile(`^(Type=exec|Restart=on-failure|TimeoutStopSec=90|After=network-online.target time-sync.target( remote-fs.target)?)\n`)
+
+	systemDir = regexp.MustCompile(`^/(bin|boot|dev|efi|etc|home|lib\w*|opt|proc|root|run|sbin|sys|tmp|usr|var)$`)
+	// mountDirs hold mount points, and are seldom one themselves.
+	mountDirs = []string{"/mnt", "/media", "/srv"}
+)
+
+// writableFor returns the directory that a unit makes writable for an archive. systemd opens it before each start, and would wait
+// for a hanging mount, so it is as far above the archive as is safe.
+func writableFor(archive string) string {
+	top, _, _ := strings.Cut(archive[1:], "/")
+	if systemDir.MatchString("/" + top) {
+		return path.Clean(archive)
+	}
+	return "/" + top
+}
+
+// mountWarning returns what to do if the archive's mount could hold up a start; empty: it cannot.
+func mountWarning(archive string) string {
+	if !path.IsAbs(archive) {
+		return ""
+	}
+	dir := writableFor(archive)
+	if slices.Contains(mountDirs, dir) && dir != path.Clean(archive) {
+		return ""
+	}
+	return fmt.Sprintf("systemd opens %s before each start. If that is on the archive's storage, no coordinator can start while the storage hangs: "+
+		"mount it below /mnt instead.", dir)
+}
+
+// MountWarning is mountWarning for a new bank.
+func (p *plan) MountWarning() string { return mountWarning(p.Archive) }
+
+// programDir returns where this program is. install.sh finds the one of each machine.
+func programDir() string {
+	self, err := os.Executable()
+	if err != nil || cli.Quoted(self) != self {
+		return "/usr/local/bin"
+	}
+	return filepath.Dir(self)
+}
+
+// dropIn returns what init adds to the package's unit. It has a command of its own, because the flags of the package's would win over netbank.yaml.
+func (p *plan) dropIn(description, command string) string {
+	text := "[Unit]\nDescription=" + description + "\n[Service]\n"
+	if p.TimeZone != "" {
+		text += "Environment=TZ=" + p.TimeZone + "\n"
+	}
+	if path.IsAbs(p.Archive) {
+		text += "ReadWritePaths=-" + writableFor(p.Archive) + "\n"
+	}
+	return text + "ExecStart=\nExecStart=" + command + "\n"
+}
+
+// dropInOf returns the last part of a folder's unit. Of one that an earlier release wrote, it returns all that is not the package's.
+func dropInOf(unit, archive string) string {
+	if _, dropIn, found := strings.Cut(unit, dropInMarker+"\n"); found {
+		return dropIn
+	}
+	var dropIn strings.Builder
+	for line := range strings.Lines(unit) {
+		packaged := strings.Contains(systemd.Coordinator, "\n"+line) || retiredLine.MatchString(line)
+		switch key, value, _ := strings.Cut(line, "="); {
+		case key == "ExecStart":
+			dropIn.WriteString("ExecStart=\n" + line)
+		case key == "ReadWritePaths":
+			dropIn.WriteString(key + "=" + aboveArchive(value, archive) + "\n")
+		case key == "Description", strings.HasPrefix(line, "["):
+			dropIn.WriteString(line)
+		case !packaged && !strings.HasPrefix(line, "#"):
+			dropIn.WriteString(line)
+		}
+	}
+	return strings.TrimSuffix(dropIn.String(), "[Install]\n")
+}
+
+// aboveArchive replaces the archive, or its mount point, in the value of ReadWritePaths.
+func aboveArchive(value, archive string) string {
+	dirs := strings.Fields(value)
+	for i, dir := range dirs {
+		dir = path.Clean(strings.TrimPrefix(dir, "-"))
+		if path.IsAbs(dir) && strings.HasPrefix(archive+"/", dir+"/") {
+			dirs[i] = "-" + writableFor(dir)
+		}
+	}
+	return strings.Join(dirs, " ")
+}
+
+// writeUnit writes the unit of a folder.
+func (w *writer) writeUnit(s service, dropIn string) {
+	packaged := systemd.Coordinator
+	if !s.Coordinator() {
+		packaged = systemd.Worker
+		dropIn = writablePaths.ReplaceAllString(dropIn, "")
+	}
+	_, body, _ := strings.Cut(packagedCommand.ReplaceAllString(packaged, ""), "[Unit]\n")
+	w.write(path.Join(s.Folder, s.Unit), public, []byte(unitHeading+"[Unit]\n"+body+"\n"+dropInMarker+"\n"+dropIn))
+}
+
+var (
+	configFlag = regexp.MustCompile(`--config[ =](\S+)/` + NodeFile)
+	dataDir    = regexp.MustCompile(`(?m)(?:^ExecStart=.* --data-dir[ =]|^data-dir:) *["']?([^"'\s]+)`)
+)
+
+// readUnit returns the drop-in of the unit in a node's folder, and completes s from it.
+func (w *writer) readUnit(s *service) (dropIn string) {
+	settings := w.settings(s.Folder)
+	for _, name := range w.list(s.Folder) {
+		if strings.HasSuffix(name, ".service") {
+			s.Unit = name
+			dropIn = dropInOf(w.readText(path.Join(s.Folder, name)), settings["archive"])
+		}
+	}
+	home := configFlag.FindStringSubmatch(dropIn)
+	data := dataDir.FindStringSubmatch(dropIn + "data-dir: " + settings["data-dir"])
+	if home == nil || data == nil {
+		w.fail(fmt.Errorf("%s lacks a unit with --config, or data-dir; restore them as `netbank init` wrote them", s.Folder))
+		return ""
+	}
+	s.Program = "netbank"
+	s.Home = home[1]
+	s.DataDir = data[1]
+	s.Worker = settings["role"] == "worker"
+	s.Joins = settings["join-token-file"] == joinTokenFile && settings["bootstrap-expect"] == ""
+	return dropIn
+}
