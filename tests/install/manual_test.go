@@ -94,6 +94,7 @@ var stories = map[string][]step{
 		happens(`grep -q -- '--- PASS' standbys.log`),
 	}),
 	"the quorum is lost": slices.Concat(installed, []step{
+		section(installing, "Change a setting later"),
 		happens(`wipe 10.0.0.2 && wipe 10.0.0.3`),
 		section(backup, "The quorum is lost"),
 		section(backup, "1. Stop the old bank", "10.0.0.3", "10.0.0.1"),
