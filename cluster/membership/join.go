@@ -56,6 +56,7 @@ func (mb *Member) join(ctx context.Context) error {
 	if token.Role == peer.Worker {
 		addr = ""
 	}
+	c.BeforeJoin()
 	mb.logger.Info("asking to join the cluster", "cluster", token.Cluster, "token", token.ID.String(), "coordinators", token.Addrs)
 	credentials, members, err := peer.Join(ctx, peer.JoinConfig{Token: token, Addr: addr, Network: mb.config.Network, Logger: mb.logger})
 	for _, permanent := range []error{peer.ErrTokenRefused, peer.ErrTokenExpired, peer.ErrTokenUsed, peer.ErrRefused} {

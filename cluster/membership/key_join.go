@@ -155,6 +155,7 @@ func (mb *Member) identifyByKey(ctx context.Context) (err error) {
 	if mb.id, err = mb.config.storedWorker(); err != nil {
 		return err
 	}
+	mb.config.BeforeJoin()
 	known := new(memberList)
 	if mb.id != nil {
 		known = mb.id.List

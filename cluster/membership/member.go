@@ -40,6 +40,8 @@ type Config struct {
 	// in that way, at Coordinators (--join), and ignores JoinToken.
 	JoinByKey    bool
 	Coordinators []string
+	// BeforeJoin is called when Open has found nothing wrong on this machine, and is about to wait for coordinators. It may be nil.
+	BeforeJoin func()
 	// Key is the key-encryption key. It seals the identity, and the first certificate authority is derived from it.
 	Key *kek.Key
 	// CheckKey returns an error if the secrets in the node's journal are sealed under another key than Key. The first
@@ -83,6 +85,9 @@ type Member struct {
 // Open determines this node's identity, which may mean bootstrapping or joining a cluster, and opens its listener for
 // other nodes. While no coordinator answers a request to join, it waits until ctx is done.
 func Open(ctx context.Context, c Config) (*Member, error) {
+	if c.BeforeJoin == nil {
+		c.BeforeJoin = func() {}
+	}
 	mb := &Member{config: &c, key: c.Key, logger: c.Logger, lookups: make(chan struct{}, tokenLookupsMax)}
 	if err := mb.identify(ctx); err != nil {
 		return nil, err

@@ -146,6 +146,9 @@ func (c *core) Run() error {
 		Addr: c.Addr, AdminAddr: c.Admin, Dir: c.Dir, Model: model, Sync: !c.NoSync, TLS: secured, Logger: logger, Accounts: accounts,
 		Ready: func(wire, admin net.Addr) {
 			logger.Info("the simulated core is ready", "wire", wire, "admin", admin, "model", c.Model, "sync", !c.NoSync)
+			if started := cli.StartNotifier(logger); started != nil {
+				started()
+			}
 		},
 	})
 	if errors.Is(err, syscall.EADDRINUSE) {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -49,19 +50,20 @@ type checker struct {
 	holder   int // the process that has the data directory open; 0: none
 }
 
+func newChecker(c config.Config) *checker {
+	return &checker{Agent: &Agent{config: c, logger: slog.New(slog.DiscardHandler)}}
+}
+
 // Check tests a configuration and the files and addresses that it names. It changes nothing and connects to nothing.
 func Check(ctx context.Context, c config.Config) []Finding {
 	wrong := errors.Join(c.IsolateDrill(), archiving.CheckSuperseded(&c), errors.Join(c.Mistakes()...)) // before c is copied: it completes the flags
-	k := &checker{Agent: &Agent{config: c, logger: slog.New(slog.DiscardHandler)}}
+	k := newChecker(c)
 	k.failed(wrong)
 	k.checkBrand()
-	k.checkSecrets()
+	k.checkSettings()
 	k.checkDataDir()
 	k.checkArchive()
-	k.checkLists()
 	k.checkCertificates()
-	k.checkCore()
-	k.checkScaling()
 	k.checkListeners()
 	k.checkNames(ctx)
 	for _, note := range c.SafeguardsOff() {
@@ -82,11 +84,24 @@ func CheckConnections(c config.Config) error {
 	if err := errors.Join(c.CoreConnection.Check(), c.CheckCapacity(), c.CheckFactors()); err != nil {
 		return err
 	}
-	k := &checker{Agent: &Agent{config: c}}
+	k := newChecker(c)
 	k.checkSecrets()
 	k.checkCore()
 	k.config.CorePin = ""
 	k.checkCertificates()
+	return k.err()
+}
+
+// checkSettings is the part of Check that a start runs too.
+func (k *checker) checkSettings() {
+	k.checkSecrets()
+	k.checkLists()
+	k.checkCore()
+	k.checkScaling()
+}
+
+// err joins the findings that are errors.
+func (k *checker) err() error {
 	var wrong []error
 	for _, f := range k.findings {
 		if f.Severity == SeverityError {
@@ -170,6 +185,8 @@ func (k *checker) checkDataDir() {
 		if k.holder, err = replica.Inspect(c.DataDir); k.failed(config.FlagError("--data-dir", err)) {
 			return
 		}
+		_, err = readClockOffset(c.DataDir)
+		k.failed(err)
 		switch _, err := os.Stat(c.DataDir); {
 		case err != nil:
 			k.add(SeverityOK, "--data-dir: %s will be created at the start", c.DataDir)
@@ -256,9 +273,18 @@ func (k *checker) checkKeyFile(flag, path string) {
 
 // checkArchive looks at a directory. The node itself finds out whether it is shared.
 func (k *checker) checkArchive() {
-	if location := k.config.Archive; location == "" || strings.Contains(location, "://") || k.config.Role == peer.Worker.String() {
+	location := k.config.Archive
+	if location == "" || strings.Contains(location, "://") || k.config.Role == peer.Worker.String() {
 		return
-	} else if _, err := os.Stat(location); err != nil {
-		k.add(SeverityWarning, "--archive: %v; the node starts, and creates it if it can, but it must be storage that all coordinators share", err)
+	}
+	answer := make(chan error, 1)
+	go func() { answer <- unix.Stat(location, new(unix.Stat_t)) }()
+	select {
+	case err := <-answer:
+		if err != nil {
+			k.add(SeverityWarning, "--archive: %s: %v; the node starts, and creates it if it can, but it must be storage that all coordinators share", location, err)
+		}
+	case <-time.After(lookupWait):
+		k.add(SeverityWarning, "--archive: %s has not answered for %v; the node starts, but archives nothing until the mount works", location, lookupWait)
 	}
 }

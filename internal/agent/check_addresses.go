@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -11,14 +10,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/prometheus/procfs"
-
 	"netbank/cluster/peer"
 	"netbank/internal/agent/config"
 	"netbank/internal/dialer"
 )
 
-// lookupWait is how long a check waits for the name service.
+// lookupWait is how long a check waits for the name service, and for the archive's mount.
 const lookupWait = 3 * time.Second
 
 // checkListeners opens each port for a moment.
@@ -31,6 +28,7 @@ func (k *checker) checkListeners() {
 	if c.MetricsAddr != "" {
 		all = append(all, [2]string{"--metrics-addr", c.MetricsAddr})
 	}
+	var busy []string
 	resolved := make([]*net.TCPAddr, len(all))
 	for i, one := range all {
 		flag, addr := one[0], one[1]
@@ -52,57 +50,22 @@ func (k *checker) checkListeners() {
 			l.Close()
 			k.add(SeverityOK, "%s: %s is free", flag, addr)
 		case errors.Is(err, syscall.EADDRINUSE):
-			k.checkListener(flag, at, err)
+			busy = append(busy, flag+" "+addr)
 		default:
 			k.failed(listenError(flag, err))
 		}
+	}
+	mayRun := k.holder != 0 || c.Role == peer.Worker.String() // a worker locks no directory
+	if mayRun && len(busy) == len(all) {
+		k.add(SeverityOK, "all ports are in use, as they are while this node runs")
+	} else if len(busy) > 0 {
+		k.add(SeverityWarning, "in use: %s; unless this node is running there, choose other addresses", strings.Join(busy, ", "))
 	}
 }
 
 func overlap(a, b *net.TCPAddr) bool {
 	all := func(ip net.IP) bool { return ip == nil || ip.IsUnspecified() }
 	return a.Port == b.Port && a.Port != 0 && (a.IP.Equal(b.IP) || all(a.IP) || all(b.IP))
-}
-
-// checkListener decides whether an address that is in use belongs to the node itself, which is running.
-func (k *checker) checkListener(flag string, at *net.TCPAddr, inUse error) {
-	pid, program := listenerOf(at)
-	switch {
-	case pid != 0 && (pid == k.holder || k.config.DataDir == "" && strings.HasPrefix(program, "netbank")):
-		k.add(SeverityOK, "%s: the running node listens on %s", flag, at)
-	case pid != 0:
-		k.failed(listenError(flag, fmt.Errorf("%w, by process %d (%s)", inUse, pid, program)))
-	case k.holder != 0 || k.config.DataDir == "":
-		k.add(SeverityWarning, "%s: %s is in use by a process that this user cannot see, which may be the running node; run the check as the node's user", flag, at)
-	default:
-		k.failed(listenError(flag, inUse))
-	}
-}
-
-// listenerOf returns the process that listens on an address; 0 if the system does not tell.
-func listenerOf(at *net.TCPAddr) (pid int, program string) {
-	const listening = 0x0a // TCP_LISTEN
-	proc, err := procfs.NewDefaultFS()
-	if err != nil {
-		return 0, ""
-	}
-	v4, _ := proc.NetTCP()  //lint:ignore SA1019 netlink is only faster, and this runs once
-	v6, _ := proc.NetTCP6() //lint:ignore SA1019 the same
-	var sockets []string
-	for _, s := range slices.Concat(v4, v6) {
-		if s.St == listening && overlap(at, &net.TCPAddr{IP: s.LocalAddr, Port: int(s.LocalPort)}) {
-			sockets = append(sockets, fmt.Sprintf("socket:[%d]", s.Inode))
-		}
-	}
-	processes, _ := proc.AllProcs()
-	for _, p := range processes {
-		files, _ := p.FileDescriptorTargets()
-		if slices.ContainsFunc(files, func(f string) bool { return slices.Contains(sockets, f) }) {
-			program, _ = p.Comm()
-			return p.PID, program
-		}
-	}
-	return 0, ""
 }
 
 // checkNames looks up the hosts to which the node, or its peers, connect. A node starts without them, and keeps trying.

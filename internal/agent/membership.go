@@ -33,6 +33,7 @@ func (a *Agent) openMembership(ctx context.Context) (err error) {
 func (a *Agent) membershipConfig() membership.Config {
 	m := a.config.Membership(a.key)
 	m.CheckKey = func(n *cluster.Node) error { return keys.CheckRoot(n, a.key) }
+	m.BeforeJoin = a.config.Started
 	m.Registerer = a.registry
 	m.Logger = a.logger
 	return m

@@ -3,10 +3,13 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"netbank/cluster/kek"
 	"netbank/cluster/membership"
+	"netbank/cluster/replica"
+	"netbank/frontend/ops"
 	"netbank/internal/agent/keys"
 	"netbank/internal/exit"
 )
@@ -23,12 +26,67 @@ const (
 	RemovedWait = 10 * time.Second
 )
 
+// checkAhead tests what the node opens only after it has waited for other machines, when its start counts as a success.
+func (a *Agent) checkAhead() error {
+	c := &a.config
+	if c.Started == nil {
+		return nil
+	}
+	if c.DataDir != "" {
+		if err := replica.CheckWritable(c.DataDir); err != nil {
+			return dataDirError(fmt.Errorf("--data-dir: %w; name a directory that this user may write to", err))
+		}
+	}
+	if c.PeerAddr != "" && c.Role != ops.RoleWorker {
+		l, err := a.listenOn(c.PeerAddr)
+		if err != nil {
+			return listenError("--peer-addr", err)
+		}
+		l.Close()
+	}
+	k := newChecker(*c)
+	k.checkSettings()
+	if err := k.err(); err != nil {
+		return exit.Usage("%w", err)
+	}
+	return nil
+}
+
+// reportStart calls Config.Started. The only coordinator needs nobody to replay its journal, and so to test its key.
+func (a *Agent) reportStart(ctx context.Context) error {
+	if a.config.Started == nil {
+		return nil
+	}
+	if a.onlyCoordinator() {
+		if err := a.awaitLeading(ctx); err != nil {
+			return err
+		}
+		if err := keys.CheckRoot(a.node, a.key); err != nil {
+			return err
+		}
+	}
+	a.config.Started()
+	return nil
+}
+
+func (a *Agent) onlyCoordinator() bool {
+	if a.node.Worker() {
+		return false
+	}
+	members := a.node.Replica().Members()
+	return len(members) == 1 && members[0].Node == a.node.Status().Node
+}
+
+func (a *Agent) awaitLeading(ctx context.Context) error {
+	return waitForLeader(ctx, a.node.Leading, func() uint64 { return a.node.Status().Replica.AppliedIndex })
+}
+
 // becomeReady waits until this node can serve: it reaches a leader, has caught up with it, and has session keys.
 func (a *Agent) becomeReady(ctx context.Context) error {
 	if a.member != nil {
 		return a.awaitCluster(ctx)
 	}
-	if err := waitForLeader(ctx, a.node.Leading, func() uint64 { return a.node.Status().Replica.AppliedIndex }); err != nil {
+	if err := a.awaitLeading(ctx); err != nil {
 		return err
 	}
 	return keys.EnsureRoot(a.node, a.key)

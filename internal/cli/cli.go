@@ -56,7 +56,7 @@ func Exit(program string, err error, w io.Writer) int {
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
-		fmt.Fprintf(w, "%s: %v\n", program, err)
+		fmt.Fprintf(withPriorities(w), "%s: %v\n", program, err)
 	}()
 	select {
 	case <-written:
@@ -78,7 +78,7 @@ func Quoted(word string) string { return shell.Quoted(word) }
 
 // Logger logs JSON lines to standard error.
 func Logger(verbose bool) *slog.Logger {
-	return slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: logLevel(verbose)}))
+	return slog.New(slog.NewJSONHandler(withPriorities(os.Stderr), &slog.HandlerOptions{Level: logLevel(verbose)}))
 }
 
 func logLevel(verbose bool) slog.Level {
@@ -106,7 +106,7 @@ func CheckZone() error {
 func RunNode(c config.Config, verbose bool, again ...string) error {
 	// Not signal.Ignore, which the operators' scripts would inherit.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGHUP)
-	c.Log = logqueue.New(os.Stderr, logLevel(verbose))
+	c.Log = logqueue.New(withPriorities(os.Stderr), logLevel(verbose))
 	slog.SetDefault(c.Log.Logger()) // also for libraries that use package log, such as net/http
 	err := runNode(c, c.Log.Logger(), again)
 	exitBy := time.Now().Add(logqueue.DrainTimeout)
@@ -130,6 +130,7 @@ func runNode(c config.Config, logger *slog.Logger, again []string) error {
 		cmd.Stderr = c.Log
 		return cmd
 	}
+	c.Started = StartNotifier(logger)
 	c.Version, c.Again = Version(), again
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()

@@ -85,9 +85,8 @@ func newNodeFiles(t *testing.T) (n *nodeFiles, intermediate *issued) {
 	return n, intermediate
 }
 
-// check runs `netbank config check` on the good file with changed lines, and expects these errors and warnings, in any order.
-func (n *nodeFiles) check(changed string, want ...string) string {
-	n.t.Helper()
+// textWith returns the good file with changed lines.
+func (n *nodeFiles) textWith(changed string) string {
 	text := n.text
 	for line := range strings.Lines(changed + "\n") {
 		key, _, _ := strings.Cut(line, ":")
@@ -97,7 +96,13 @@ func (n *nodeFiles) check(changed string, want ...string) string {
 			text += line
 		}
 	}
-	n.write("netbank.yaml", text, 0o644)
+	return text
+}
+
+// check runs `netbank config check` on the good file with changed lines, and expects these errors and warnings, in any order.
+func (n *nodeFiles) check(changed string, want ...string) string {
+	n.t.Helper()
+	n.write("netbank.yaml", n.textWith(changed), 0o644)
 	var out strings.Builder
 	code := run([]string{"config", "check", "--config", filepath.Join(n.dir, "netbank.yaml")}, &terminal{out: &out, err: &out})
 	found := regexp.MustCompile(`(?m)^(error|warning) .*`).FindAllString(out.String(), -1)
@@ -162,7 +167,7 @@ func TestConfigCheckTellsTheRunningNodeFromOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.check("", "error.*line 7: .*address already in use")
+	n.check("", "warning.*in use: customer-addr "+n.addrs[0])
 	other.Close()
 	c, err := parseServe(t, n.dir, n.text)
 	if err != nil {
@@ -171,7 +176,7 @@ func TestConfigCheckTellsTheRunningNodeFromOthers(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	err = agent.Run(ctx, c, slog.New(slog.DiscardHandler), func() {
-		if out := n.check(""); strings.Count(out, "the running node listens") != 3 {
+		if out := n.check(""); !strings.Contains(out, "all ports are in use") {
 			t.Error(out)
 		}
 		stop()

@@ -109,6 +109,9 @@ type Config struct {
 	// Deriving returns the command that runs Derive; nil: passwords are hashed in the node's own process, and
 	// everything else there waits meanwhile.
 	Deriving func() *exec.Cmd `kong:"-"`
+	// Started is called, perhaps again, when all that this machine alone can get wrong has been ruled out, and before the node
+	// waits for other machines; nil: nobody waits for that.
+	Started func() `kong:"-"`
 	// Log is the queue behind the node's logger; nil: it has none.
 	Log *logqueue.Queue `kong:"-"`
 	// Version is the program's version, for operators.
