@@ -146,3 +146,14 @@ func TestProxy_ErrorsNeverHoldThePassword(t *testing.T) {
 		}
 	}
 }
+
+func TestProxy_UsesTheCurrentCredentials(t *testing.T) {
+	n := newNetwork(t)
+	for first, current := range map[string]string{"bank:old": credentials, credentials: ""} {
+		p := mustProxy(t, n.proxy.URL, first)
+		p.CurrentCredentials = func() string { return current }
+		if err := n.get(t, receiver, p, false, nowhere); err != nil {
+			t.Errorf("%q, then %q: %v", first, current, err)
+		}
+	}
+}

@@ -23,6 +23,9 @@ type Proxy struct {
 	address *url.URL
 	route   func(*url.URL) (*url.URL, error) // gives nil for the hosts that are reached directly
 	lookUp  func(ctx context.Context, network, host string) ([]netip.Addr, error)
+
+	// CurrentCredentials, unless it is nil, is asked for each request. Its USER:PASSWORD wins over those of NewProxy.
+	CurrentCredentials func() string
 }
 
 // NewProxy returns the proxy at [http[s]://][USER:PASSWORD@]HOST[:PORT]. credentials, unless empty, are USER:PASSWORD without
@@ -50,6 +53,17 @@ func NewProxy(address, credentials string, direct []string) (*Proxy, error) {
 
 // String returns the proxy's address without credentials.
 func (p *Proxy) String() string { return p.address.Scheme + "://" + p.address.Host }
+
+// currentAddress returns the proxy's address with credentials.
+func (p *Proxy) currentAddress(*http.Request) (*url.URL, error) {
+	address := *p.address
+	if p.CurrentCredentials != nil {
+		if user, password, ok := strings.Cut(p.CurrentCredentials(), ":"); ok {
+			address.User = url.UserPassword(user, password)
+		}
+	}
+	return &address, nil
+}
 
 func (p *Proxy) serves(to *url.URL) bool {
 	via, _ := p.route(to)

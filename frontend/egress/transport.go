@@ -38,7 +38,7 @@ func NewTransport(template *http.Transport, allowed func(netip.Addr) bool, proxy
 	if proxy == nil {
 		return t
 	}
-	t.tunnel.Proxy = http.ProxyURL(proxy.address)
+	t.tunnel.Proxy = proxy.currentAddress
 	if allowed != nil {
 		// Of the transport's hooks, only this one knows the target and runs once for each connection.
 		t.tunnel.GetProxyConnectHeader = func(ctx context.Context, _ *url.URL, target string) (http.Header, error) {

@@ -76,6 +76,8 @@ type Config struct {
 	Transport  http.RoundTripper // nil means TLS 1.2 or newer, and http to loopback only
 	// OnCheck, unless it is nil, is told of each check. One has failed if it got no decision, for whatever reason.
 	OnCheck func(id journal.PaymentID, customer journal.CustomerID, failed bool)
+	// CurrentToken, unless it is nil, is asked for each request, in place of Token.
+	CurrentToken func() string
 }
 
 // Engine is the client of a risk engine. It is safe for concurrent use.
@@ -108,6 +110,9 @@ func New(c Config) (*Engine, error) {
 			TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}, TLSHandshakeTimeout: TimeoutMax, MaxResponseHeaderBytes: answerHeaderMax,
 			MaxConnsPerHost: connectionsMax, MaxIdleConnsPerHost: connectionsMax, IdleConnTimeout: time.Minute, DisableCompression: true,
 		}, nil, nil)
+	}
+	if c.CurrentToken == nil {
+		c.CurrentToken = func() string { return c.Token }
 	}
 	e := &Engine{
 		config: c,
@@ -188,8 +193,8 @@ func (e *Engine) post(q *Question) ([]byte, error) {
 	}
 	// With the empty key, which is not sent, net/http repeats a request whose idle connection the engine had just closed.
 	r.Header = http.Header{"Content-Type": {"application/json"}, "User-Agent": {"netbank-risk/1"}, "Idempotency-Key": nil}
-	if e.config.Token != "" {
-		r.Header.Set("Authorization", "Bearer "+e.config.Token)
+	if token := e.config.CurrentToken(); token != "" {
+		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	answer, err := e.config.Transport.RoundTrip(r) // follows no redirect, which would carry the token elsewhere
 	var body []byte

@@ -11,12 +11,11 @@ import (
 // openRisk creates the client of the risk engine, if there is one.
 func (a *Agent) openRisk() error {
 	c := &a.config
-	token, err := c.RiskToken()
-	if err != nil || c.RiskURL == "" {
-		return err
+	if c.RiskURL == "" {
+		return nil
 	}
 	engine, err := risk.New(risk.Config{
-		URL: c.RiskURL, Token: token, Timeout: c.RiskTimeout, SilentMax: c.RiskSilentLimits(), Registerer: a.registry, Logger: a.logger,
+		URL: c.RiskURL, CurrentToken: a.files.RiskToken, Timeout: c.RiskTimeout, SilentMax: c.RiskSilentLimits(), Registerer: a.registry, Logger: a.logger,
 		Transport: c.Lab.Transport(),
 		OnCheck: func(id journal.PaymentID, customer journal.CustomerID, failed bool) {
 			a.riskCalls.Record(id, strconv.FormatUint(uint64(customer), 10), failed)

@@ -23,7 +23,7 @@ import (
 // serve opens the listeners and keeps them open until ctx is done or one of them fails.
 func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	c := &a.config
-	messages, closeMessages, err := a.messages.Open()
+	messages, closeMessages, err := a.messages.Open(a.files.GatewayToken, a.files.Proxy)
 	if err != nil {
 		return err
 	}
@@ -146,13 +146,9 @@ func (a *Agent) openPartner() (err error) {
 	if err := a.signer.Refresh(a.node.Keys(), a.key); err != nil {
 		return err
 	}
-	proxy, err := a.config.Proxy()
-	if err != nil {
-		return err
-	}
 	currencies, _ := a.config.CurrencyCodes() // checked at the start
 	config := webhook.Config{
-		Outbox: a.node, PartnerSigner: a.signer, Transport: webhook.NewProxyTransport(nil, proxy), Logger: a.logger, Registerer: a.registry,
+		Outbox: a.node, PartnerSigner: a.signer, Transport: webhook.NewProxyTransport(nil, a.files.Proxy), Logger: a.logger, Registerer: a.registry,
 		History: &a.hookHistory, Secrets: a.key, Load: nodeLoad{a.node},
 	}
 	if lab := &a.config.Lab; !lab.OwnsProcess() {

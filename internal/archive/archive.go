@@ -19,6 +19,9 @@ type S3 struct {
 	Region        string `name:"archive-region" help:"Region of the bucket. Default: AWS_REGION, or what the service says." group:"Archive:"`
 	Credentials   string `name:"archive-credentials" help:"File with the keys for S3, in the format of ~/.aws/credentials. Default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY." type:"path" group:"Archive:"`
 	VirtualHosted bool   `name:"archive-virtual-hosted" help:"Put the bucket's name into the host name, not into the path. Some services, such as Tencent COS, require it." group:"Archive:"`
+
+	// CurrentKeys, unless it is nil, is asked for each request, in place of the file and the environment.
+	CurrentKeys KeySource `kong:"-" json:"-"`
 }
 
 // storage holds files under names with slashes. Its errors for a missing file match fs.ErrNotExist.

@@ -43,7 +43,9 @@ func openBucket(location string, s3 S3) (*bucket, error) {
 		return nil, errors.New("an archive in S3 needs --archive-endpoint with a scheme and a host only, such as https://s3.eu-central-1.amazonaws.com")
 	}
 	b := &bucket{name: name, prefix: path.Clean("/" + prefix)[1:]}
-	if b.keys, err = s3.keys(); err != nil {
+	if s3.CurrentKeys != nil {
+		b.keys = credentials.New(currentKeys(s3.CurrentKeys.Load))
+	} else if b.keys, err = s3.keys(); err != nil {
 		return nil, err
 	}
 	options := minio.Options{
@@ -65,6 +67,30 @@ func openBucket(location string, s3 S3) (*bucket, error) {
 	return b, nil
 }
 
+// Keys sign the requests to S3.
+type Keys = credentials.Value
+
+// KeySource has keys that may change.
+type KeySource interface{ Load() *Keys }
+
+// ReadKeys returns the keys that the file or the environment has now.
+func (s3 S3) ReadKeys() (*Keys, error) {
+	source, err := s3.keys()
+	if err != nil {
+		return nil, err
+	}
+	return retrieveKeys(source)
+}
+
+// currentKeys is a credentials.Provider that is never cached.
+type currentKeys func() *Keys
+
+func (k currentKeys) IsExpired() bool         { return true }
+func (k currentKeys) Retrieve() (Keys, error) { return *k(), nil }
+func (k currentKeys) RetrieveWithCredContext(*credentials.CredContext) (Keys, error) {
+	return *k(), nil
+}
+
 // keys returns the credentials of the file or of the environment. No metadata service is ever asked.
 func (s3 S3) keys() (*credentials.Credentials, error) {
 	keys := credentials.NewEnvAWS()
@@ -78,11 +104,17 @@ func (s3 S3) keys() (*credentials.Credentials, error) {
 		}
 		keys = credentials.NewFileAWSCredentials(file, "")
 	}
-	if found, err := keys.GetWithContext(nil); err != nil || found.AccessKeyID == "" || found.SecretAccessKey == "" { // the error may quote a secret
+	_, err := retrieveKeys(keys)
+	return keys, err
+}
+
+func retrieveKeys(source *credentials.Credentials) (*Keys, error) {
+	found, err := source.GetWithContext(nil)
+	if err != nil || found.AccessKeyID == "" || found.SecretAccessKey == "" { // the error may quote a secret
 		return nil, errors.New("there are no keys for S3; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a file in --archive-credentials " +
 			"that has aws_access_key_id and aws_secret_access_key under [default]")
 	}
-	return keys, nil
+	return &found, nil
 }
 
 // failed translates an error of the client.

@@ -267,3 +267,21 @@ func TestBucketCanBeInTheHostName(t *testing.T) {
 		t.Errorf("the address is %s", url)
 	}
 }
+
+func TestEachRequestIsSignedWithTheCurrentKeys(t *testing.T) {
+	var keys atomic.Pointer[Keys]
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if got := r.Header.Get("Authorization"); !strings.Contains(got, "Credential="+keys.Load().AccessKeyID) {
+			t.Errorf("signed with %q", got)
+		}
+		w.WriteHeader(http.StatusNoContent)
+	}))
+	defer server.Close()
+	b := must(openBucket("ledger", S3{Endpoint: server.URL, Region: "north", CurrentKeys: &keys}))
+	for _, id := range []string{"first", "second"} {
+		keys.Store(&Keys{AccessKeyID: id, SecretAccessKey: "secret"})
+		if err := b.remove(t.Context(), "part"); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -42,6 +42,7 @@ type Files struct {
 	partnerTLS   reloadable[tls.Config]
 	operatorTLS  reloadable[tls.Config]
 	core         reloadable[config.CoreCredentials]
+	Outgoing
 }
 
 // Open reads the files that the settings name, and creates missing tokens.
@@ -162,7 +163,7 @@ func (f *Files) readFiles() error {
 	if c.CoreCert != "" {
 		f.trackCertificate("core", c.CoreCert, func() *x509.Certificate { return f.core.Load().Certificate.Leaf })
 	}
-	return nil
+	return f.readOutgoing()
 }
 
 // reloadingTLS returns a server's configuration in which each connection uses what was read last.

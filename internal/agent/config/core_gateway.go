@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
 	"net/url"
 	"strings"
-	"unicode"
 
 	"netbank/core-adapter/corehttp"
 	"netbank/internal/exit"
@@ -58,17 +56,11 @@ func (g *CoreGateway) read() (s gatewaySecrets, err error) {
 }
 
 func readCoreSecret(flag, path string) (string, error) {
-	if path == "" {
-		return "", nil
+	secret, err := readLine(flag, path)
+	if err == nil && path != "" && secret == "" {
+		return "", NoSecret(flag, path)
 	}
-	secret, err := readSecret(path)
-	if err != nil {
-		return "", fmt.Errorf("bank: %s: %w", flag, err)
-	}
-	if secret = strings.TrimPrefix(secret, "\ufeff"); secret == "" || strings.ContainsFunc(secret, unicode.IsControl) {
-		return "", fmt.Errorf("bank: %s: %s is empty, or is not one line of text; write only the secret into it", flag, path)
-	}
-	return secret, nil
+	return secret, err
 }
 
 func (g *CoreGateway) configure(config *corehttp.Config, credentials func() *CoreCredentials) {

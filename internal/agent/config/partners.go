@@ -2,6 +2,7 @@ package config
 
 import (
 	"slices"
+	"strings"
 
 	"netbank/frontend/egress"
 	"netbank/frontend/money"
@@ -23,16 +24,23 @@ func (f *OutboundProxyFlags) Proxy() (p *egress.Proxy, err error) {
 		}
 		return nil, nil
 	}
-	credentials := ""
-	if f.OutboundProxyCredentialsFile != "" {
-		if credentials, err = readSecret(f.OutboundProxyCredentialsFile); err != nil {
-			return nil, exit.Usage("--outbound-proxy-credentials-file: %w", err)
-		}
+	credentials, err := f.ProxyCredentials()
+	if err != nil {
+		return nil, err
 	}
 	if p, err = egress.NewProxy(f.OutboundProxy, credentials, f.OutboundProxyExcept); err != nil {
 		return nil, exit.Usage("--outbound-proxy: %w", err)
 	}
 	return p, nil
+}
+
+// ProxyCredentials reads --outbound-proxy-credentials-file; empty: there are none.
+func (f *OutboundProxyFlags) ProxyCredentials() (string, error) {
+	credentials, err := readLine("--outbound-proxy-credentials-file", f.OutboundProxyCredentialsFile)
+	if credentials != "" && !strings.Contains(credentials, ":") {
+		return "", exit.Usage("--outbound-proxy-credentials-file: %s has no colon; write USER:PASSWORD into it", f.OutboundProxyCredentialsFile)
+	}
+	return credentials, err
 }
 
 // CurrencyCodes returns the codes of --currencies in alphabetical order.

@@ -32,11 +32,7 @@ func (f *RiskFlags) checkRisk() error {
 
 // RiskToken reads --risk-token-file; empty: there is none.
 func (f *RiskFlags) RiskToken() (string, error) {
-	if f.RiskTokenFile == "" {
-		return "", nil
-	}
-	token, err := readSecret(f.RiskTokenFile)
-	return token, FlagError("--risk-token-file", err)
+	return readLine("--risk-token-file", f.RiskTokenFile)
 }
 
 // RiskSilentLimits returns --risk-silent-max in minor units.

@@ -55,9 +55,5 @@ func amountsOf(flag string, amounts []string) (map[string]int64, error) {
 
 // GatewayToken reads --message-gateway-token-file; empty: there is none.
 func (c *Config) GatewayToken() (string, error) {
-	if c.MessageGatewayTokenFile == "" {
-		return "", nil
-	}
-	token, err := readSecret(c.MessageGatewayTokenFile)
-	return token, FlagError("--message-gateway-token-file", err)
+	return readLine("--message-gateway-token-file", c.MessageGatewayTokenFile)
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"unicode"
 
 	"netbank/cluster/kek"
 	"netbank/frontend/ops"
@@ -62,6 +63,23 @@ func readSecret(path string) (string, error) {
 	}
 	text, err := os.ReadFile(path)
 	return strings.TrimSpace(string(text)), err
+}
+
+// readLine reads the secret of an outgoing connection. An empty path or file has none.
+func readLine(flag, path string) (string, error) {
+	if path == "" {
+		return "", nil
+	}
+	secret, err := readSecret(path)
+	if strings.ContainsFunc(secret, unicode.IsControl) {
+		return "", NoSecret(flag, path)
+	}
+	return strings.TrimPrefix(secret, "\ufeff"), FlagError(flag, err)
+}
+
+// NoSecret is the error of a file that should hold a secret.
+func NoSecret(flag, path string) error {
+	return FlagError(flag, fmt.Errorf("%s is empty, or is not one line of text; write only the secret into it", path))
 }
 
 // ReadToken reads a token file. It refuses a file that other users can read.

@@ -11,6 +11,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
 	"netbank/frontend/customer"
+	"netbank/frontend/egress"
 	"netbank/frontend/message"
 	"netbank/internal/agent/config"
 	"netbank/internal/health"
@@ -50,21 +51,13 @@ func (s *Service) Calls() (codes, notices verdict.Calls) {
 }
 
 // Open starts the senders of the message gateway; nil: there is no gateway.
-func (s *Service) Open() (customer.Messenger, func(), error) {
+func (s *Service) Open(token func() string, proxy *egress.Proxy) (customer.Messenger, func(), error) {
 	c := s.config
 	if c.MessageGateway == "" {
 		return nil, func() {}, nil
 	}
-	token, err := c.GatewayToken()
-	if err != nil {
-		return nil, nil, err
-	}
-	proxy, err := c.Proxy()
-	if err != nil {
-		return nil, nil, err
-	}
 	g, err := message.New(message.Config{
-		URL: c.MessageGateway, Token: token, Proxy: proxy, Transport: c.Lab.Transport(), Registerer: s.registry, Logger: s.logger,
+		URL: c.MessageGateway, CurrentToken: token, Proxy: proxy, Transport: c.Lab.Transport(), Registerer: s.registry, Logger: s.logger,
 		Senders: messageSenders, QueueMax: WaitingMax,
 		OnSend: func(to string, failed bool) { s.codeCalls.Record(to, to, failed) }, OnOffer: s.noticeCalls.Record,
 	})
