@@ -18,6 +18,8 @@ configMapGenerator:
       - TZ=Asia/Shanghai
       - ARCHIVE=s3://bank-archive/netbank
       - AWS_ENDPOINT_URL=https://s3.bank.example
+      # The public authorities, and those in the optional ConfigMap netbank-authorities.
+      - SSL_CERT_DIR=/etc/ssl/certs:/authorities
       # Change it only for a restore: three coordinators with empty directories create a new, empty bank.
       - DATA_DIR=/data/journal
 

@@ -42,6 +42,8 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /config, readOnly: true}
             - {name: run, mountPath: /run/netbank}
+            - {name: tmp, mountPath: /tmp}
+            - {name: authorities, mountPath: /authorities, readOnly: true}
             - {name: kek, mountPath: /kek, readOnly: true}
             - {name: gateway, mountPath: /gateway, readOnly: true}
             - {name: partner, mountPath: /partner, readOnly: true}
@@ -49,6 +51,9 @@ spec:
       volumes:
         - {name: config, configMap: {name: netbank-config}}
         - {name: run, emptyDir: {medium: Memory, sizeLimit: 1Mi}}
+        # On disk and without sizeLimit, so that a large input neither takes the node's memory nor evicts its pod.
+        - {name: tmp, emptyDir: {}}
+        - {name: authorities, configMap: {name: netbank-authorities, optional: true}}
         # Mode: netbank refuses a secret that others than root and its group can read.
         # Optional: netbank ends and names a file that it lacks, whereas a pod would wait for it with no reason in its status.
         - {name: kek, secret: {secretName: netbank-kek, defaultMode: 0440, optional: true}}

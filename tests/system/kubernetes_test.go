@@ -238,6 +238,23 @@ func TestDeployedPodsCanReadTheirSecrets(t *testing.T) {
 	}
 }
 
+// Their root is read-only, and their image has only public authorities.
+func TestDeployedPodsHaveATemporaryDirectoryAndAPlaceForAuthorities(t *testing.T) {
+	for _, file := range []string{"node.yaml", "restore/pod.yaml"} {
+		for _, want := range []string{
+			"{name: tmp, mountPath: /tmp}", "{name: tmp, emptyDir: {}}", "{name: authorities, mountPath: /authorities,",
+			"{name: authorities, configMap: {name: netbank-authorities, optional: true}}", "configMapRef: {name: netbank-env}",
+		} {
+			if !strings.Contains(read(t, deployed(t, "kubernetes", file)), want) {
+				t.Errorf("%s lacks %s", file, want)
+			}
+		}
+	}
+	if !slices.Contains(manifest[kustomization](t, "kustomization.yaml").ConfigMaps[1].Literals, "SSL_CERT_DIR=/etc/ssl/certs:/authorities") {
+		t.Error("no pod reads /authorities")
+	}
+}
+
 // sharedFlags returns the lines of netbank.yaml in the form of flags.
 func sharedFlags(t *testing.T) (flags []string) {
 	t.Helper()

@@ -35,9 +35,13 @@ spec:
       resources: {requests: {cpu: "1", memory: 1Gi}, limits: {memory: 4Gi}}
       volumeMounts:
         - {name: data, mountPath: /data}
+        - {name: tmp, mountPath: /tmp}
+        - {name: authorities, mountPath: /authorities, readOnly: true}
         - {name: kek, mountPath: /kek, readOnly: true}
         - {name: archive, mountPath: /archive, readOnly: true}
   volumes:
     - {name: data, persistentVolumeClaim: {claimName: data-netbank-coordinator-0}}
     - {name: kek, secret: {secretName: netbank-kek, defaultMode: 0440}}
     - {name: archive, secret: {secretName: netbank-archive, defaultMode: 0440, optional: true}}
+    - {name: tmp, emptyDir: {}}
+    - {name: authorities, configMap: {name: netbank-authorities, optional: true}}
