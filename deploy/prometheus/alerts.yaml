@@ -1,14 +1,30 @@
-# Alerts for netbank. prometheus.yml and kubernetes.yml have the scrape job, which must be called netbank.
+# Alerts for netbank. prometheus.yml and kubernetes.yml have the scrape job. Load this file once, however many banks there are.
+#
+# A bank is a job, or those targets of a job that have the same label bank. Every rule keeps both labels, so an alert says which bank it is about.
 #
 # severity page: customers cannot pay, or soon will not be able to, and somebody must act now. ticket: somebody must act within days. info: good to know.
 groups:
   - name: netbank
+    interval: 15s
     rules:
+      # One series for each bank. A job of any name counts once a node has answered, and for as long as it has targets.
+      - record: netbank:bank
+        expr: >-
+          group by (job, bank) (up{job="netbank"} or up{job=~"netbank.*",role="coordinator"} or netbank_journal_leading
+          or (up and on (job, bank) max_over_time(netbank:bank[1d])))
+      - alert: NetbankBanksMixed
+        expr: sum by (job, bank) (netbank_journal_leading) > 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: 'The job {{ $labels.job }} has {{ $value }} leaders, so one bank can hide the failure of another'
+          action: Give each bank its own job. See docs/monitoring.md#several-banks
       # The leader's verdict counts, or every node's while there is no leader. A node that is cut off would misjudge the cluster.
       - alert: NetbankPaymentsFailing
         expr: >-
-          max by (cause) (netbank_verdict_cause{cause!~"traffic-stopped|core-declines|maintenance"} == 1 and on (instance) netbank_verdict{level="failing"} == 1
-          and on (instance) (netbank_journal_leading == 1 or on () netbank_journal_leading))
+          max by (job, bank, cause) (netbank_verdict_cause{cause!~"traffic-stopped|core-declines|maintenance"} == 1
+          and on (job, bank, instance) netbank_verdict{level="failing"} == 1
+          and on (job, bank, instance) (netbank_journal_leading == 1 or on (job, bank) netbank_journal_leading))
         for: 15s
         labels: {severity: page}
         annotations:
@@ -16,8 +32,9 @@ groups:
           action: netbank status says why, what to do, and what would not help
       - alert: NetbankPaymentsDegraded
         expr: >-
-          max by (cause) (netbank_verdict_cause{cause!~"traffic-stopped|core-declines|codes-failing|risk-failing"} == 1 and on (instance) netbank_verdict{level="degraded"} == 1
-          and on (instance) (netbank_journal_leading == 1 or on () netbank_journal_leading))
+          max by (job, bank, cause) (netbank_verdict_cause{cause!~"traffic-stopped|core-declines|codes-failing|risk-failing"} == 1
+          and on (job, bank, instance) netbank_verdict{level="degraded"} == 1
+          and on (job, bank, instance) (netbank_journal_leading == 1 or on (job, bank) netbank_journal_leading))
         for: 2m
         labels: {severity: ticket}
         annotations:
@@ -25,7 +42,7 @@ groups:
           action: netbank status says why, what to do, and what would not help
       # The verdict knows the usual share, and leaves out one partner's empty accounts.
       - alert: NetbankDeclinesHigh
-        expr: max(netbank_verdict_finding{cause="core-declines"}) == 1
+        expr: max by (job, bank) (netbank_verdict_finding{cause="core-declines"}) == 1
         for: 30s
         labels: {severity: page}
         annotations:
@@ -34,8 +51,8 @@ groups:
       # Of the payments whose outcome depended on the bank. Each coordinator has the totals of the whole cluster.
       - alert: NetbankSuccessRatioLow
         expr: >-
-          max(sum by (instance) (increase(netbank_payments_ended_total{group="settled"}[5m]))
-          / (sum by (instance) (increase(netbank_payments_ended_total{group=~"settled|technical|held-up"}[5m])) >= 20)) < 0.95
+          max by (job, bank) (sum by (job, bank, instance) (increase(netbank_payments_ended_total{group="settled"}[5m]))
+          / (sum by (job, bank, instance) (increase(netbank_payments_ended_total{group=~"settled|technical|held-up"}[5m])) >= 20)) < 0.95
         for: 2m
         labels: {severity: page}
         annotations:
@@ -45,31 +62,31 @@ groups:
       # The time of a rehearsal, whose partner is 999999998, says nothing about the next day.
       - alert: NetbankNoTraffic
         expr: >-
-          max(netbank_verdict_finding{cause="traffic-stopped"}) == 1
-          or (max(sum by (instance) (increase(netbank_payments_accepted_total[15m]) + increase(netbank_payments_turned_away_total[15m]))) == 0
-          and max(sum by (instance) (increase(netbank_payments_accepted_total[15m] offset 1d))) >= 150
-          unless on () increase(netbank_partner_payments_accepted_total{partner="999999998"}[15m] offset 1d) > 0)
+          max by (job, bank) (netbank_verdict_finding{cause="traffic-stopped"}) == 1
+          or (max by (job, bank) (sum by (job, bank, instance) (increase(netbank_payments_accepted_total[15m]) + increase(netbank_payments_turned_away_total[15m]))) == 0
+          and max by (job, bank) (sum by (job, bank, instance) (increase(netbank_payments_accepted_total[15m] offset 1d))) >= 150
+          unless on (job, bank) increase(netbank_partner_payments_accepted_total{partner="999999998"}[15m] offset 1d) > 0)
         for: 30s
         labels: {severity: page}
         annotations:
           summary: No payments arrive, although some are expected
           action: Check the balancer, then DNS, the firewall and the certificates, and ask the partners
       - alert: NetbankBackupOld
-        expr: time() - max(netbank_backup_last_timestamp_seconds) > 26 * 3600 unless on () netbank_archive_lag_seconds
+        expr: time() - max by (job, bank) (netbank_backup_last_timestamp_seconds) > 26 * 3600 unless on (job, bank) netbank_archive_lag_seconds
         for: 1h
         labels: {severity: ticket}
         annotations:
           summary: No backup has been made for more than a day
           action: 'Make one now, and check the job that should have: netbank backup --out FILE'
       - alert: NetbankArchiveBehind
-        expr: max(netbank_archive_lag_seconds) > 10
+        expr: max by (job, bank) (netbank_archive_lag_seconds) > 10
         for: 30s
         labels: {severity: page}
         annotations:
           summary: 'The archive is {{ $value | humanizeDuration }} behind, and a disaster would lose that much'
           action: netbank status says why. Payments go on, and the archive catches up once its storage works
       - alert: NetbankArchiveUnrestorable
-        expr: max(netbank_condition{code="archive-unrestorable"}) == 1
+        expr: max by (job, bank) (netbank_condition{code="archive-unrestorable"}) == 1
         for: 30s
         labels: {severity: page}
         annotations:
@@ -84,7 +101,7 @@ groups:
           action: netbank status says why. Every coordinator must see the same storage, and be able to write to it
       # Workers are stopped whenever they are not needed. NetbankWorkersMissing says when one that is needed is missing.
       - alert: NetbankNodeDown
-        expr: up{job="netbank",role!~"worker|standby"} == 0
+        expr: up{role!~"worker|standby"} == 0 and on (job, bank) netbank:bank
         for: 30s
         labels: {severity: page}
         annotations:
@@ -92,7 +109,7 @@ groups:
           action: 'Start the node again. Payments go on as long as a majority of the coordinators runs: netbank cluster status'
       # An idle standby worker is not ready, but it answers Prometheus.
       - alert: NetbankStandbyDown
-        expr: up{job="netbank",role="standby"} == 0
+        expr: up{role="standby"} == 0 and on (job, bank) netbank:bank
         for: 2m
         labels: {severity: ticket}
         annotations:
@@ -100,21 +117,22 @@ groups:
           action: Start it again, or remove it from the cluster and from the targets. Until then netbank scale out has one worker fewer
       # With any provider. A new machine may take minutes to start. The window bridges a change of the leader, and workers that end soon after each start.
       - alert: NetbankWorkersMissing
-        expr: max(max_over_time(netbank_expansion_workers_missing[1m])) > 0
+        expr: max by (job, bank) (max_over_time(netbank_expansion_workers_missing[1m])) > 0
         for: 5m
         labels: {severity: page}
         annotations:
           summary: 'The number of ready workers is {{ $value }} below the target'
           action: netbank scale status says why. Correct that, or lower the target with netbank scale in
+      # A bank is remembered for an hour, because deleted pods leave no targets. The last part fires if Prometheus knows no bank at all.
       - alert: NetbankNoLeader
-        expr: sum(netbank_journal_leading) < 1 or absent(netbank_journal_leading)
+        expr: (max_over_time(netbank:bank[1h]) unless on (job, bank) netbank_journal_leading == 1) or absent_over_time(netbank:bank[1h])
         for: 10s
         labels: {severity: page}
         annotations:
           summary: There is no leader, so payments are refused
           action: Check the disks, clocks and logs of the coordinators. A majority must run
       - alert: NetbankConfirmationsRefused
-        expr: sum by (reason) (rate(netbank_gate_refusals_total{class="confirm"}[1m])) > 0
+        expr: sum by (job, bank, reason) (rate(netbank_gate_refusals_total{class="confirm"}[1m])) > 0
         for: 30s
         labels: {severity: page}
         annotations:
@@ -168,14 +186,14 @@ groups:
           summary: 'Less than a tenth of the disk of {{ $labels.instance }} is free'
           action: 'Enlarge the disks of all coordinators, or keep less: netbank retention set'
       - alert: NetbankMessagesNotSent
-        expr: netbank_message_gateway_down == 1 or on () max(netbank_verdict_finding{cause="codes-failing"}) == 1
+        expr: netbank_message_gateway_down == 1 or on (job, bank) max by (job, bank) (netbank_verdict_finding{cause="codes-failing"}) == 1
         for: 1m
         labels: {severity: page}
         annotations:
           summary: Customers do not get codes by message
           action: Check the message gateway. The log says what is wrong
       - alert: NetbankRiskEngineSilent
-        expr: netbank_risk_engine_silent == 1 or on () max(netbank_verdict_finding{cause="risk-failing"}) == 1
+        expr: netbank_risk_engine_silent == 1 or on (job, bank) max by (job, bank) (netbank_verdict_finding{cause="risk-failing"}) == 1
         for: 1m
         labels: {severity: page}
         annotations:
@@ -200,7 +218,7 @@ groups:
           summary: 'A payment has been in doubt for {{ $value | humanizeDuration }}'
           action: Ask the core's operators why it does not say what became of the payment. netbank keeps asking. Once they know, netbank payments resolve ends it
       - alert: NetbankCustomersWait
-        expr: max(netbank_line_closed) == 1
+        expr: max by (job, bank) (netbank_line_closed) == 1
         for: 1m
         labels: {severity: info}
         annotations:
@@ -227,41 +245,42 @@ groups:
           summary: Notifications to partners are given up
           action: Ask the partners to read the state of their payments from the API
       - alert: NetbankCoreContradicts
-        expr: max(netbank_journal_contradictions) > 0
+        expr: max by (job, bank) (netbank_journal_contradictions) > 0
         labels: {severity: ticket}
         annotations:
           summary: The core has contradicted the final state of {{ $value }} payments
           action: 'Compare them with the records of the core: netbank disagreements'
       - alert: NetbankRestoredNotReconciled
-        expr: max(netbank_journal_restored_unreconciled) == 1
+        expr: max by (job, bank) (netbank_journal_restored_unreconciled) == 1
         labels: {severity: page}
         annotations:
           summary: The bank is restored, not reconciled, so debits and refunds are held, and customers may have paid for orders that it does not know
           action: 'Repeat the revocations since the backup, and reconcile the files of the core. This shows the next step: netbank hold show'
       - alert: NetbankStoredPaymentsGrow
         expr: >-
-          max(netbank_journal_stored / netbank_journal_stored_max) >= 0.7
-          or max(netbank_journal_stored / netbank_journal_stored_max and predict_linear(netbank_journal_stored[3d], 30 * 86400) >= netbank_journal_stored_max)
+          max by (job, bank) (netbank_journal_stored / netbank_journal_stored_max) >= 0.7
+          or max by (job, bank) (netbank_journal_stored / netbank_journal_stored_max
+          and predict_linear(netbank_journal_stored[3d], 30 * 86400) >= netbank_journal_stored_max)
         for: 1h
         labels: {severity: ticket}
         annotations:
           summary: 'Stored payments are at {{ $value | humanizePercentage }} of their bound, at which new ones are refused'
           action: 'Check that the disks have room, and raise the bound or keep receipts for fewer days: netbank retention set'
       - alert: NetbankStoredPaymentsNearBound
-        expr: max(netbank_journal_stored / netbank_journal_stored_max) >= 0.95
+        expr: max by (job, bank) (netbank_journal_stored / netbank_journal_stored_max) >= 0.95
         labels: {severity: page}
         annotations:
           summary: 'Stored payments are at {{ $value | humanizePercentage }} of their bound, at which new ones are refused'
           action: 'Raise the bound now: netbank retention set --stored-max N --reason "more payments"'
       - alert: NetbankUpgradeUnfinished
-        expr: max(netbank_journal_old_nodes) > 0
+        expr: max by (job, bank) (netbank_journal_old_nodes) > 0
         for: 1h
         labels: {severity: info}
         annotations:
           summary: Mandates, debits and refunds are off, because {{ $value }} nodes have an old version
           action: netbank status names them. Upgrade each, or remove it if it is lost
       - alert: NetbankWorkerTooOld
-        expr: max(netbank_journal_refused_workers) > 0
+        expr: max by (job, bank) (netbank_journal_refused_workers) > 0
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -270,7 +289,7 @@ groups:
       - alert: NetbankExpiresSoon
         # NetbankCertificateExpires has the nodes' own certificates. No join token lasts more than a week.
         expr: >-
-          min by (kind, name) (netbank_expiry_remaining_seconds{kind!~"certificate|node-certificate|join-token"}
+          min by (job, bank, kind, name) (netbank_expiry_remaining_seconds{kind!~"certificate|node-certificate|join-token"}
           or netbank_expiry_remaining_seconds{kind="join-token"} < 86400)
         for: 5m
         labels: {severity: ticket}
@@ -289,7 +308,7 @@ groups:
       # Every warning of netbank status, except those that an alert above covers.
       - alert: NetbankNeedsAttention
         expr: >-
-          max by (code) (netbank_condition{severity="warning",
+          max by (job, bank, code) (netbank_condition{severity="warning",
           code!~"no-quorum|coordinator-down|standby-down|worker-too-old|clock-wrong|disk-nearly-full|disk-filling|load-shedding",
           code!~"core-unreachable|core-answers-unreadable|core-on-standby|core-inquiries-distrusted|node-cut-off|core-silent|core-full",
           code!~"held|in-doubt|disagreements|journal-filling|gateway-failing|risk-engine-silent|notices-late|notices-lost",

@@ -1,9 +1,5 @@
 # Prometheus for a netbank cluster on machines; kubernetes.yml is for pods. Write your nodes' operator ports into the targets.
 # Files are looked for in the directory of this one.
-global:
-  # Not a minute, which is Prometheus's default: some alerts need two values a minute.
-  scrape_interval: 15s
-  evaluation_interval: 15s
 rule_files: [alerts.yaml]
 # Prometheus only finds alerts; an Alertmanager tells people. Write the bank's into the targets, all of them if it has several.
 alerting:
@@ -12,8 +8,10 @@ alerting:
         - targets: ['localhost:9093']
 scrape_configs:
   - job_name: netbank
+    # Not a minute, which is Prometheus's default: some alerts need two values a minute.
+    scrape_interval: 15s
     scheme: https
-    # monitoring.pem is a client certificate signed by operators-ca.pem.
+    # The operators' authority, and a client certificate that it has signed.
     tls_config: {ca_file: operators-ca.pem, cert_file: monitoring.pem, key_file: monitoring-key.pem}
     static_configs:
       - labels: {role: coordinator}

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -34,7 +35,7 @@ func (c *hostChange) renew() {
 	c.Renewed = map[string][]string{}
 	successors := map[string]string{} // so that the copies of an authority stay alike
 	for _, folder := range folders {
-		for _, file := range issuedFiles {
+		for _, file := range c.issuedIn(folder) {
 			name := path.Join(folder, file)
 			info, err := os.Stat(filepath.Join(c.plan.Dir, name))
 			if os.IsNotExist(err) {
@@ -65,6 +66,14 @@ func (c *hostChange) renew() {
 		*plan
 		IssuedFiles []string
 	}{c.plan, issuedFiles}))
+}
+
+// issuedIn returns the issuedFiles for a folder. Those of Prometheus may have the job's name in front.
+func (c *hostChange) issuedIn(folder string) []string {
+	files := os.DirFS(filepath.Join(c.plan.Dir, folder))
+	authorities, _ := fs.Glob(files, "netbank-*-"+operatorsCA+".pem")
+	clients, _ := fs.Glob(files, "netbank-*-monitoring.pem")
+	return slices.Concat(issuedFiles, authorities, clients)
 }
 
 // successor returns the certificate that takes the place of one in a file, in PEM form; empty: it stays.

@@ -27,6 +27,7 @@ func TestDeployedAlertsFireAndEndAsTheirTestsSay(t *testing.T) {
 	promtool(t, "check", "config", "--syntax-only", deployed(t, "prometheus", "prometheus.yml"))
 	promtool(t, "check", "rules", deployed(t, "prometheus", "alerts.yaml"))
 	promtool(t, "test", "rules", deployed(t, "prometheus", "alerts_test.yaml"), deployed(t, "prometheus", "alerts_daily_test.yaml"))
+	promtool(t, "test", "rules", deployed(t, "prometheus", "alerts_banks_test.yaml"))
 }
 
 // dashboardQueries returns the queries of the dashboard's panels, with values in place of Grafana's variables.
@@ -39,7 +40,7 @@ func dashboardQueries(t *testing.T) (queries []string) {
 		}
 	}
 	must(t, json.Unmarshal([]byte(read(t, deployed(t, "grafana", "netbank.json"))), &dashboard))
-	values := strings.NewReplacer("$__rate_interval", "1m", "$job", "netbank")
+	values := strings.NewReplacer("$__rate_interval", "1m", "$job", "netbank", `,bank="$bank"`, "")
 	for _, panel := range dashboard.Panels {
 		if len(panel.Targets) == 0 && panel.Type != "row" {
 			t.Errorf("the panel %q has no query", panel.Title)
@@ -112,7 +113,7 @@ func TestDeployedMonitoringFitsTheMetricsOfARealNode(t *testing.T) {
 			t.Errorf("there is no alert Netbank%s", name)
 		}
 		rule, _, _ = strings.Cut(rule, "labels:")
-		rule, _, _ = strings.Cut(rule, "unless on () netbank_archive_") // which only a node with an archive has
+		rule, _, _ = strings.Cut(rule, "unless on (job, bank) netbank_archive_") // which only a node with an archive has
 		// Only a bank that has had a rehearsal has its partner.
 		rule = strings.ReplaceAll(rule, fmt.Sprintf(`partner="%d"`, monitor.RehearsalPartner), "")
 		checkSelectors(t, metrics, rule)
