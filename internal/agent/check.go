@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -62,7 +61,7 @@ func Check(ctx context.Context, c config.Config) []Finding {
 	k.checkBrand()
 	k.checkSettings()
 	k.checkDataDir()
-	k.checkArchive()
+	k.checkArchive(ctx)
 	k.checkCertificates()
 	k.checkListeners()
 	k.checkNames(ctx)
@@ -272,19 +271,22 @@ func (k *checker) checkKeyFile(flag, path string) {
 }
 
 // checkArchive looks at a directory. The node itself finds out whether it is shared.
-func (k *checker) checkArchive() {
+func (k *checker) checkArchive(ctx context.Context) {
 	location := k.config.Archive
 	if location == "" || strings.Contains(location, "://") || k.config.Role == peer.Worker.String() {
 		return
 	}
+	ctx, cancel := context.WithTimeout(ctx, lookupWait)
+	defer cancel()
+	// Another process looks, because one that waits for a FUSE mount cannot even exit.
 	answer := make(chan error, 1)
-	go func() { answer <- unix.Stat(location, new(unix.Stat_t)) }()
+	go func() { answer <- exec.CommandContext(ctx, "test", "-d", location).Run() }()
 	select {
 	case err := <-answer:
-		if err != nil {
-			k.add(SeverityWarning, "--archive: %s: %v; the node starts, and creates it if it can, but it must be storage that all coordinators share", location, err)
+		if errors.As(err, new(*exec.ExitError)) {
+			k.add(SeverityWarning, "--archive: this user finds no directory %s; the node starts, and creates it if it can, but it must be storage that all coordinators share", location)
 		}
-	case <-time.After(lookupWait):
+	case <-ctx.Done():
 		k.add(SeverityWarning, "--archive: %s has not answered for %v; the node starts, but archives nothing until the mount works", location, lookupWait)
 	}
 }
