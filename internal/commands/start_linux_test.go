@@ -1,5 +1,3 @@
-//go:build external
-
 package commands
 
 import (
@@ -10,6 +8,7 @@ import (
 )
 
 func TestAHangingArchiveHoldsUpNeitherStartNorCheckNorStop(t *testing.T) {
+	t.Parallel() // it mostly waits
 	n, _ := newNodeFiles(t)
 	archive := t.TempDir()
 	// Nobody reads the device, so every call waits until it is closed.
