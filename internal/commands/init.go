@@ -13,6 +13,7 @@ func (*initCommand) Help() string {
       --bank-name "Example Bank" --time-zone Asia/Shanghai --core-addr core.bank.example:8583 --core-pin core.pem \
       --core-capacity 800 --message-gateway https://sms.bank.example/v1/messages
   netbank init --standby 10.0.0.21,10.0.0.22  # reserve machines for that bank
+  netbank init --remove 10.0.0.22             # give one of them up
   netbank init --replace 10.0.0.3=10.0.0.4    # a new machine for a coordinator
   netbank init --add 10.0.0.5                 # one more coordinator
   netbank init --renew                        # before its certificates expire

@@ -40,6 +40,7 @@ type hostChange struct {
 	// OldPeer is the address of the node that is replaced; empty if one is added.
 	OldPeer  string
 	Restarts []restart
+	Removed  removal
 	Renewed  map[string][]string // files, by folder
 }
 
@@ -59,6 +60,9 @@ func changeHosts(o *Options, out io.Writer) error {
 	case o.Upgrade:
 		text = "upgrade.txt"
 		c.upgradeUnits()
+	case o.Remove != "":
+		text = "remove.txt"
+		c.removeStandby()
 	case len(o.Standby) > 0:
 		text = "standby.txt"
 		c.addStandbys()
@@ -100,13 +104,15 @@ func (o *Options) onlyHosts() error {
 		usual.Upgrade = true
 	case o.Replace != "":
 		usual.Replace, usual.ForRestore, usual.AfterRestore = o.Replace, o.ForRestore, o.AfterRestore
+	case o.Remove != "":
+		usual.Remove = o.Remove
 	case o.Add != "":
 		usual.Add = o.Add
 	default:
 		usual.Standby = o.Standby
 	}
 	if fmt.Sprint(usual) != fmt.Sprint(*o) {
-		return errors.New("for an existing bank, --standby, --renew, --upgrade, --replace or --add takes no other flag than --dir, because the settings of its nodes apply")
+		return errors.New("for an existing bank, --standby, --remove, --renew, --upgrade, --replace or --add takes no other flag than --dir, because the settings of its nodes apply")
 	}
 	return nil
 }
@@ -137,6 +143,9 @@ func (c *hostChange) load() (err error) {
 	}
 	if p.Upgrade {
 		return nil
+	}
+	if p.Remove != "" {
+		return c.chooseRemoved()
 	}
 	if p.Renew {
 		return cmp.Or(c.loadAuthority(operatorsCA, &c.operators), c.loadAuthority(partnersCA, &c.partners))

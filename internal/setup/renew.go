@@ -62,6 +62,10 @@ func (c *hostChange) renew() {
 			}
 		}
 	}
+	c.renewScript()
+}
+
+func (c *hostChange) renewScript() {
 	c.write("renew.sh", script, c.render("renew.sh", struct {
 		*plan
 		IssuedFiles []string

@@ -51,7 +51,9 @@ func (p *plan) placeStandbys() error {
 			Unit: "netbank-worker.service", Program: "netbank", DataDir: "/var/lib/netbank/worker", Worker: true,
 		}
 		if p.Local {
-			number, port := "-"+strconv.Itoa(len(p.Standbys)+1), p.WorkerPort()+len(p.Standbys)*config.WorkerPorts
+			free := p.freeStandbyNumber()
+			number := "-" + strconv.Itoa(free)
+			port := p.WorkerPort() + (free-1)*config.WorkerPorts
 			s.Folder, s.Home, s.Unit, s.DataDir = s.Folder+number, s.Home+"/worker"+number, "netbank-worker"+number+".service", s.DataDir+number
 			ports = []int{port, port + 1, port + 2}
 		}
@@ -61,6 +63,15 @@ func (p *plan) placeStandbys() error {
 		p.Standbys = append(p.Standbys, node{service: s, Customer: address{s.Host, ports[0]}, Partner: address{s.Host, ports[1]}, Operator: address{s.Host, ports[2]}})
 	}
 	return nil
+}
+
+// freeStandbyNumber returns the lowest number that no standby on loopback has. --remove leaves gaps.
+func (p *plan) freeStandbyNumber() int {
+	number := 1
+	for slices.ContainsFunc(p.Standbys, func(n node) bool { return strings.HasSuffix(n.Folder, "-"+strconv.Itoa(number)) }) {
+		number++
+	}
+	return number
 }
 
 // NewStandbys returns the workers of --standby.

@@ -66,7 +66,7 @@ func Write(o *Options, out io.Writer) error {
 		return exit.Usage("--for-restore and --after-restore need --replace; name the coordinator with it")
 	}
 	_, absent := os.Stat(filepath.Join(o.Dir, BankFile))
-	if o.Renew || o.Upgrade || o.Replace != "" || o.Add != "" || len(o.Standby) > 0 && absent == nil {
+	if o.Renew || o.Upgrade || o.Replace != "" || o.Add != "" || o.Remove != "" || len(o.Standby) > 0 && absent == nil {
 		return changeHosts(o, out)
 	}
 	p, err := newPlan(o)

@@ -92,6 +92,10 @@ var stories = map[string][]step{
 		section(installing, "6. Open the bank"), section(installing, "7. Add standby workers"), section(installing, "Try them"), section(console, "The console"),
 		happens(`NETBANK_TEST_CONSOLE=$(grep -ho 'http://.*\.localhost.*' .output-*) NETBANK_PROGRAMS=/run/programs "$tests" -test.run TestStandbys -test.v | tee standbys.log`),
 		happens(`grep -q -- '--- PASS' standbys.log`),
+		section(byHand, "Give up a standby worker"),
+		happens(`grep -h '^    rm -' .output-* | ssh 10.0.0.22 sh -e`),
+		happens(`ssh 10.0.0.22 "! grep -rF -e 'PRIVATE KEY' -e '$(tail -1 bank/ca/kek)' -e $(cat bank/operator/operator.token) /etc/netbank /var/lib/netbank"`),
+		happens(`until [ "$(netbank cluster status | grep -cE '^[0-9]+ +worker')" = 1 ]; do sleep 0.2; done; netbank-lab pay bank`),
 	}),
 	"the quorum is lost": slices.Concat(installed, []step{
 		section(installing, "Change a setting later"),
