@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"netbank/bench/ports"
 	"netbank/session"
@@ -57,7 +58,13 @@ func (r *rig) startNginx(replace ...string) (partners bool) {
 	include := func(name string) string {
 		return "include " + write(name, strings.NewReplacer(replace...).Replace(read(t, deployed(t, "nginx", name)))) + ";\n"
 	}
-	main := "daemon off; master_process off; pid nginx.pid; error_log stderr;\nevents {}\nhttp {\naccess_log off;\n"
+	main := "daemon off; master_process off; pid nginx.pid; error_log stderr;\n"
+	for line := range strings.Lines(read(t, deployed(t, "nginx", "customers.conf"))) {
+		if setting, forMain := strings.CutPrefix(line, "#   "); forMain {
+			main += setting
+		}
+	}
+	main += "http {\naccess_log off;\n"
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		main += kind + "_temp_path " + kind + ";\n"
 	}
@@ -83,7 +90,11 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 	r.Flags = []string{"--proxy-from=127.0.0.1", "--customer-cert=" + pki("server.pem"), "--customer-key=" + pki("server-key.pem"), "--metrics-addr=" + metrics}
 	r.Open()
 	front := r.Dev.CustomerAddr
+	syslog, err := net.ListenPacket("udp", "127.0.0.1:0")
+	must(t, err)
+	defer syslog.Close()
 	partners := r.startNginx(
+		"unix:/dev/log", syslog.LocalAddr().String(),
 		"10.0.0.1:8080", node, "10.0.0.1:8443", r.Dev.PartnerAddr, "10.0.0.2:8080", down, "10.0.0.3:8080", down, "10.0.0.2:8443", down, "10.0.0.3:8443", down,
 		"listen 443 ssl http2;", "listen "+secure+" ssl http2; listen "+front+";", "listen 8443;", "listen "+partnerFront+";",
 		"node.netbank.internal", "localhost",
@@ -145,6 +156,25 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 	if report := r.audit(); report.Settled != 1 {
 		t.Errorf("%d payments were settled", report.Settled)
 	}
+	for range 1000 {
+		waiting, err := net.Dial("tcp", front)
+		must(t, err)
+		defer waiting.Close()
+		_, err = io.WriteString(waiting, "GET /")
+		must(t, err)
+	}
 	r.Node.Kill()
 	f("https://"+secure+"/sign-in", 0, 502, "do not pay in another way yet")
+	f("https://"+secure+"/pay/secret-link", 0, 502, "")
+	logged := read(t, r.LogFile("nginx"))
+	must(t, syslog.SetReadDeadline(time.Now().Add(time.Minute)))
+	for range 2 {
+		line := make([]byte, 4096)
+		n, _, err := syslog.ReadFrom(line)
+		must(t, err)
+		logged += string(line[:n])
+	}
+	if !strings.Contains(logged, "status 502") || strings.Contains(logged, "secret-link") || strings.Contains(logged, "are not enough") {
+		t.Errorf("nginx has logged:\n%s", logged)
+	}
 }
