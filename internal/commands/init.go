@@ -9,8 +9,9 @@ func (*initCommand) Help() string {
 	return `Examples:
   netbank init                  # one node on this machine
   netbank init --nodes 3        # a cluster on this machine
-  netbank init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --balancer 10.0.0.10 --customer-url https://pay.bank.example \
-      --bank-name "Example Bank" --time-zone Asia/Shanghai --core-addr core.bank.example:8583 --core-pin core.pem \
+  netbank init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --balancer 10.0.0.11,10.0.0.12 --virtual-ip 10.0.0.10 \
+      --customer-url https://pay.bank.example --bank-name "Example Bank" --time-zone Asia/Shanghai \
+      --core-addr core.bank.example:8583 --core-pin core.pem \
       --core-capacity 800 --message-gateway https://sms.bank.example/v1/messages
   netbank init --standby 10.0.0.21,10.0.0.22  # reserve machines for that bank
   netbank init --remove 10.0.0.22             # give one of them up

@@ -38,6 +38,8 @@ type Bank struct {
 	HAProxy   bool       `json:"haproxy"`
 	Nodes     []Node     `json:"nodes"`
 	Standbys  []Node     `json:"standbys,omitempty"`
+	// VirtualIP is the address that the balancers share, with the ports of Entrances.
+	VirtualIP string `json:"virtualIP,omitempty"`
 	// SimulatedCore is the simulated core's host:port; empty if the bank has its own core.
 	SimulatedCore string `json:"simulatedCore,omitempty"`
 	Payee         string `json:"payee"` // the account to which test payments go
@@ -72,6 +74,15 @@ func Load(dir string) (*Bank, error) {
 	return &b, nil
 }
 
+// PublicEntrances returns where customers and partners come in: at the virtual IP address, if the bank has one.
+func (b *Bank) PublicEntrances() []Entrance {
+	if b.VirtualIP == "" {
+		return b.Entrances
+	}
+	shared := func(own string) string { return address{b.VirtualIP, addressOf(own).Port}.String() }
+	return []Entrance{{shared(b.Entrances[0].Customer), shared(b.Entrances[0].Partner)}}
+}
+
 // CoreArgs returns the arguments with which netbank-lab runs the simulated core whose files are in home.
 func CoreArgs(home, ledger, addr string) []string {
 	in := func(name string) string { return filepath.Join(home, name) }
@@ -81,7 +92,7 @@ func CoreArgs(home, ledger, addr string) []string {
 func (n *node) described() Node { return Node{n.Folder, "https://" + n.Operator.String()} }
 
 func (p *plan) bank() Bank {
-	b := Bank{Local: p.Local, CustomerURL: p.URL.String(), PartnerURL: p.PartnerURL, HAProxy: len(p.Balancers) > 0, Payee: p.TestPayee}
+	b := Bank{Local: p.Local, CustomerURL: p.URL.String(), PartnerURL: p.PartnerURL, HAProxy: len(p.Balancers) > 0, VirtualIP: p.VirtualIP, Payee: p.TestPayee}
 	for _, host := range p.Balancers {
 		b.Entrances = append(b.Entrances, Entrance{address{numeric(host), p.BalancerCustomer}.String(), address{numeric(host), p.BalancerPartner}.String()})
 	}

@@ -41,6 +41,9 @@ func (w *writer) haproxy() {
 	w.write(haproxyFile, public, append(w.render("haproxy.cfg", p), w.balanceStandbys(config)...))
 }
 
+// IPv6 reports whether the balancers are known by IPv6 addresses.
+func (p *plan) IPv6() bool { return slices.ContainsFunc(p.Balancers, isIPv6) }
+
 // Bind returns the address at which HAProxy listens on a port.
 func (p *plan) Bind(port int) string {
 	host := ""
@@ -49,7 +52,7 @@ func (p *plan) Bind(port int) string {
 		host = "127.0.0.1"
 	case p.Local:
 		host = numeric(p.Balancers[0])
-	case slices.ContainsFunc(p.Balancers, func(ip string) bool { return strings.Contains(ip, ":") }):
+	case p.IPv6():
 		host = "::"
 	}
 	return net.JoinHostPort(host, strconv.Itoa(port))

@@ -127,6 +127,7 @@ func (c *hostChange) load() (err error) {
 		return fmt.Errorf("%s: %w", BankFile, err)
 	}
 	p.Local = c.bank.Local
+	p.VirtualIP = c.bank.VirtualIP
 	if c.bank.HAProxy {
 		for _, e := range c.bank.Entrances {
 			p.Balancers = append(p.Balancers, addressOf(e.Customer).Host)
@@ -217,6 +218,8 @@ func (c *hostChange) place(flag, host string) error {
 	switch {
 	case config.OnLoopback(host) != p.Local:
 		return fmt.Errorf("%s has %s; it must be a loopback address if those of the other nodes are, and only then", flag, host)
+	case host == p.VirtualIP:
+		return fmt.Errorf("%s has %s, which the balancers share; name another machine", flag, host)
 	case !stays && p.runsOn(host):
 		return fmt.Errorf("%s has %s, where a node of this bank runs; name another machine", flag, host)
 	case c.Old == "" && len(p.Nodes) >= replica.VotersMax:

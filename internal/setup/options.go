@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -23,7 +24,8 @@ type Options struct {
 	Nodes       int      `help:"Put this many nodes, 1, 3 or 5, on the one machine in --hosts. Default: one on each."`
 	Standby     []string `help:"Names or IP addresses of reserve machines, separated by commas. Each runs a worker that is idle until the bank scales out. Can also be added later, to the bank in --dir." placeholder:"HOSTS"`
 	Balancer    []string `help:"IP addresses of the machines for HAProxy, separated by commas. The nodes then expect customers and partners to come through it. Default: none; they come to the first node." placeholder:"ADDRESS"`
-	CustomerURL string   `name:"customer-url" help:"URL at which customers reach the bank, such as https://pay.bank.example. Default: that of the first balancer, or else of the first node."`
+	VirtualIP   string   `name:"virtual-ip" help:"A free IP address in the network of two or more balancers. keepalived keeps it on one whose HAProxy works." placeholder:"ADDRESS"`
+	CustomerURL string   `name:"customer-url" help:"URL at which customers reach the bank, such as https://pay.bank.example. Default: that of --virtual-ip, of the first balancer, or else of the first node."`
 	BankName    string   `help:"Name of the bank on all pages." default:"netbank"`
 	TimeZone    string   `help:"Time zone for pages and for messages to the core, such as Asia/Shanghai. It is written into the units. Default: that of each machine."`
 	FirstPort   int      `help:"Number all ports consecutively from this one: four for each node, and three more. On loopback, workers begin 30 higher, and are ten apart. Default: 8080 for customers, 8443 for partners, 9090 for operators, 7000 between nodes."`
@@ -130,6 +132,29 @@ func (o *Options) balancers(local bool) (all []string, err error) {
 	}
 	return all, nil
 }
+
+// virtualIP returns the address that the balancers share, if there is one.
+func (p *plan) virtualIP(hosts []string) (string, error) {
+	if p.VirtualIP == "" {
+		return "", nil
+	}
+	host, _ := parseHost("--virtual-ip", p.VirtualIP)
+	otherVersion := func(balancer string) bool { return isIPv6(balancer) != isIPv6(host) }
+	different := len(slices.Compact(slices.Sorted(slices.Values(p.Balancers))))
+	switch {
+	case !net.ParseIP(host).IsGlobalUnicast():
+		return "", fmt.Errorf("--virtual-ip is %.80q; give one free IP address of the balancers' network, like 10.0.0.10. A name belongs into --customer-url", p.VirtualIP)
+	case p.Local || different < max(2, len(p.Balancers)):
+		return "", fmt.Errorf("--virtual-ip %s needs two or more machines in --balancer, each named once and none on loopback", host)
+	case slices.Contains(slices.Concat(hosts, p.Balancers), host):
+		return "", fmt.Errorf("--virtual-ip is %s, which a machine of this bank has; give a free address", host)
+	case slices.ContainsFunc(p.Balancers, otherVersion):
+		return "", fmt.Errorf("--virtual-ip is %s; it and those in --balancer must all be IPv4 addresses, or all IPv6", host)
+	}
+	return host, nil
+}
+
+func isIPv6(host string) bool { return strings.Contains(host, ":") }
 
 // customerURL returns nil if none was given.
 func (o *Options) customerURL(local bool) (*url.URL, error) {

@@ -107,6 +107,9 @@ func newPlan(o *Options) (*plan, error) {
 	if p.Balancers, err = o.balancers(p.Local); err != nil {
 		return nil, err
 	}
+	if p.VirtualIP, err = p.virtualIP(hosts); err != nil {
+		return nil, err
+	}
 	if p.URL, err = o.customerURL(p.Local); err != nil {
 		return nil, err
 	}
@@ -176,7 +179,7 @@ func (p *plan) placeEntrance(hosts []string) error {
 
 	entrance, partnersAt := address{hosts[0], p.Nodes[0].Customer.Port}, p.Nodes[0].Partner.Port
 	if len(p.Balancers) > 0 {
-		entrance, partnersAt = address{p.Balancers[0], p.BalancerCustomer}, p.BalancerPartner
+		entrance, partnersAt = address{cmp.Or(p.VirtualIP, p.Balancers[0]), p.BalancerCustomer}, p.BalancerPartner
 	}
 	if p.URL == nil {
 		p.URL = &url.URL{Scheme: scheme, Host: strings.TrimSuffix(entrance.String(), ":443")}
@@ -225,6 +228,9 @@ func (p *plan) ArchiveDir() string {
 // names returns what a server's certificate must contain: its own hosts, and those by which the bank is known.
 func (p *plan) names(own ...string) []string {
 	all := slices.Concat(own, p.Balancers, []string{p.URL.Hostname()})
+	if p.VirtualIP != "" {
+		all = append(all, p.VirtualIP)
+	}
 	if p.Local {
 		all = append(all, "localhost", "127.0.0.1")
 	}

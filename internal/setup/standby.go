@@ -41,6 +41,8 @@ func (p *plan) placeStandbys() error {
 		case config.OnLoopback(host) != p.Local:
 			return fmt.Errorf("--standby has %s, and the first coordinator is on %s; both must be loopback addresses, or neither. "+
 				"Name the machines of a new bank with --hosts, or the folder of an existing one with --dir", host, p.Nodes[0].Host)
+		case host == p.VirtualIP:
+			return fmt.Errorf("--standby has %s, which the balancers share; name another machine", host)
 		case !p.Local && (p.runsOn(host) || slices.Contains(p.Balancers, host)):
 			return fmt.Errorf("--standby has %s, where a node or a balancer of this bank runs; name another machine", host)
 		}

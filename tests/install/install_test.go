@@ -160,7 +160,7 @@ func otherMachines(s *shell) {
 		"systemd-analyze verify machines/192.0.2.1/etc/systemd/system/*", "cat machines/192.0.2.2/etc/systemd/system/*",
 		"haproxy -c -f bank/haproxy/haproxy.cfg", "rm -r bank/haproxy", "haproxy -c -f machines/192.0.2.10/etc/haproxy/haproxy.cfg",
 		"promtool check config bank/prometheus/prometheus.yml", "cat bank/prometheus/prometheus.yml",
-	}, "192.0.2.1: systemctl start netbank-simulated-core.service", "2001:db8::3: systemctl start netbank-coordinator.service", "192.0.2.10: systemctl restart haproxy",
+	}, "192.0.2.1: systemctl start netbank-simulated-core.service", "2001:db8::3: systemctl start netbank-coordinator.service",
 		"192.0.2.10: systemctl reload-or-restart haproxy", "192.0.2.21: systemctl start netbank-worker.service",
 		"exists and differs", "600 machines", "TZ=Asia/Shanghai", "netbank serve --config /etc/netbank/netbank.yaml\n", "['192.0.2.1:9090', '192.0.2.2:9090', '[2001:db8::3]:9090']", "targets: []")
 
@@ -175,7 +175,7 @@ func otherMachines(s *shell) {
 		"cat machines/192.0.2.1/etc/netbank/netbank.yaml", "netbank init --add 192.0.2.5", "haproxy -c -f bank/haproxy/haproxy.cfg",
 		"promtool check config bank/prometheus/prometheus.yml",
 		"sh bank/deploy.sh workers/192.0.2.21", "grep 192.0.2.5:7000 machines/192.0.2.21/etc/netbank/netbank.yaml",
-	}, "has no join.token", "192.0.2.4: systemctl start", "192.0.2.10: systemctl restart haproxy", "TZ=Asia/Shanghai", "journal is not empty",
+	}, "has no join.token", "192.0.2.4: systemctl start", "192.0.2.10: systemctl reload-or-restart haproxy", "TZ=Asia/Shanghai", "journal is not empty",
 		"192.0.2.1: systemctl stop", "join-token-file: join.token")
 }
 

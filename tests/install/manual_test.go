@@ -43,7 +43,7 @@ var (
 
 	// installed is a bank on three machines behind HAProxy, with the simulated core in place of the bank's.
 	installed = []step{
-		happens(`PATH=/run/programs:$PATH; network 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.10 10.0.0.21 10.0.0.22`),
+		happens(`PATH=/run/programs:$PATH; network 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.11 10.0.0.12 10.0.0.21 10.0.0.22`),
 		happens(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=core -addext subjectAltName=DNS:core.bank.example \
 			-keyout core-key.pem -out core.pem && echo '{"number":"6222000000000000001","currency":"CNY","balanceMinor":10000}' >accounts`),
 		happens(`netbank-lab core --dir core --addr 10.0.0.100:8583 --cert core.pem --key core-key.pem --accounts accounts &`),
@@ -111,7 +111,7 @@ var stories = map[string][]step{
 		section(backup, "2. Prepare the first machine", "10.0.0.1", "10.0.0.4"), section(backup, "3. Restore the journal", "10.0.0.1", "10.0.0.4"),
 		section(backup, "4. Start the first node", "10.0.0.1", "10.0.0.4"), section(byHand, "Wait for the new address"),
 		section(backup, "5. Add the other coordinators"), section(backup, "If the hold does not end"),
-		section(backup, "8. Open the bank again", "ssh 10.0.0.10 sudo systemctl start haproxy", "sh bank/deploy.sh haproxy"),
+		section(backup, "8. Open the bank again", "ssh 10.0.0.11 sudo systemctl start haproxy", "sh bank/deploy.sh haproxy"),
 	}),
 }
 

@@ -79,12 +79,12 @@ func (p *payers) start() (stop func()) {
 
 // visit has connections of its own, as a new customer would.
 func (p *payers) visit(pays bool) error {
-	partner, err := flow.NewPartner(&p.demo, flow.Options{ConnectTo: p.bank.Entrances[0].Partner})
+	partner, err := flow.NewPartner(&p.demo, flow.Options{ConnectTo: p.bank.PublicEntrances()[0].Partner})
 	if err != nil {
 		return err
 	}
 	defer partner.Close()
-	site, err := flow.NewSite(&p.demo, flow.Options{ConnectTo: p.bank.Entrances[0].Customer, Roots: p.roots})
+	site, err := flow.NewSite(&p.demo, flow.Options{ConnectTo: p.bank.PublicEntrances()[0].Customer, Roots: p.roots})
 	if err != nil {
 		return err
 	}

@@ -196,7 +196,7 @@ func (o *operator) members() (m ops.Members) {
 
 // haproxy returns a column of the statistics of a backend, by host.
 func (o *operator) haproxy(backend, column string) map[string]string {
-	socket, err := net.Dial("unix", "/run/haproxy/admin.sock")
+	socket, err := net.Dial("unix", "/run/haproxy-10.0.0.11/admin.sock")
 	check(o.T, err)
 	defer socket.Close()
 	_, err = io.WriteString(socket, "show stat "+backend+" 4 -1\n")

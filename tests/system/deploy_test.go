@@ -264,7 +264,7 @@ func TestDeployedHAProxy_OneAddressCannotHoldAllConnections(t *testing.T) {
 	config := filepath.Join(dir, "haproxy.cfg")
 	must(t, os.WriteFile(config, []byte(strings.ReplaceAll(text, limit+"10000", limit+"3")), 0o600))
 	_, port, _ := net.SplitHostPort(node.Listener.Addr().String())
-	balanceAs(t, config, dir, port, "NETBANK_CUSTOMERS="+fronts[0], "NETBANK_PARTNERS="+fronts[1])
+	balanceAs(t, config, dir, port, "NETBANK_CUSTOMERS="+fronts[0], "NETBANK_PARTNERS="+fronts[1], "NETBANK_PROXY_FROM=127.0.0.3 127.0.1.0/24")
 	open := func(from, to string) net.Conn {
 		for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 			c, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}).Dial("tcp", to)
@@ -285,6 +285,11 @@ func TestDeployedHAProxy_OneAddressCannotHoldAllConnections(t *testing.T) {
 	for n := range 5 {
 		if c := open("127.0.0.2", fronts[0]); closed(c) != (n >= 3) {
 			t.Errorf("connection %d of one address: closed is %v", n+1, closed(c))
+		}
+	}
+	for n := range 5 {
+		if closed(open("127.0.1.7", fronts[0])) {
+			t.Errorf("connection %d of a firewall is refused", n+1)
 		}
 	}
 	if closed(open("127.0.0.1", fronts[0])) {

@@ -136,6 +136,7 @@ func (p *targetFlags) initTarget() (*target, error) {
 	if err != nil {
 		return nil, exit.Usage("%w", err)
 	}
+	bank.Entrances = bank.PublicEntrances()
 	in := func(name string) string { return filepath.Join(p.Dir, name) }
 	var partner ops.Partner
 	if err := readRecord(in(setup.TestPartnerFile), &partner); err != nil {

@@ -1,6 +1,6 @@
 {{define "checksum" -}}
-# checksum FILE leaves out the paths that depend on the machine.
-checksum() { sed '/^[[:blank:]]crt-base /d; s/^ExecStart=[^ ]*//' "$1" | sha256sum | cut -c1-16; }
+# checksum FILE leaves out what depends on the machine.
+checksum() { sed '/^[[:blank:]]crt-base /d; /# from resolv.conf/d; s/^ExecStart=[^ ]*//' "$1" | sha256sum | cut -c1-16; }
 {{- end}}
 
 {{/* The script sets $home first. deploy.sh sets $machine and $earlier. */}}

@@ -1,24 +1,143 @@
 #!/bin/sh
-# Installs this folder and reloads or restarts HAProxy. Run it on HAProxy's machine, as root. Files that differ are kept, as NAME.~1~.
+# Checks this folder, installs it, and reloads HAProxy, which keeps its connections. Run it on a balancer, as root.
+# With the argument "check", it changes nothing.
 set -eu
 cd "$(dirname "$0")"
 home=${DESTDIR:-}/etc/haproxy
-[ -d "$home" ] || { echo "there is no $home; install HAProxy first" >&2; exit 1; }
-config=$(mktemp -p "$home")
-trap 'rm -f "$config"' EXIT
-sed "s|^\tcrt-base .*|\tcrt-base $home|" haproxy.cfg >"$config"
-put() { cmp -s "$1" "$home/$2" || install --backup=numbered -m 0600 "$1" "$home/$2"; }
-for file in *.http *.pem; do put "$file" "$file"; done
-[ ! -e standby.state ] || put standby.state standby.state
-if grep -s '^NETBANK_' "${DESTDIR:-}/etc/default/haproxy"; then
-	echo "these lines of /etc/default/haproxy win over haproxy.cfg; delete those that are out of date, and restart HAProxy" >&2
-fi
-said=$(PATH=$PATH:/usr/sbin haproxy -c -f "$config" 2>&1) || { echo "$said" >&2; exit 1; }
-# Standby workers are meant to begin down.
-echo "$said" | grep -v -e 'DOWN, changed from server-state' -e '^\[NOTICE\]' -e '^Warnings were found' || true
-# A reload keeps the connections, but also the old values of the variables.
-action=reload-or-restart
-[ "$(grep setenv "$config")" = "$(grep -s setenv "$home/haproxy.cfg")" ] || action=restart
-put "$config" haproxy.cfg
-systemctl enable haproxy
-systemctl $action haproxy
+[ -d "$home" ] || { echo "${machine:-$(uname -n)}: there is no $home; run apt install haproxy" >&2; exit 1; }
+{{template "functions"}}
+for program in haproxy perl{{if .VirtualIP}} keepalived{{end}}; do
+	command -v $program >/dev/null || fail "$program is missing; run apt install $program"
+done
+
+# new has the folder's files, adapted to this machine. Its name servers are written out, so that HAProxy also starts without resolv.conf.
+new=$(mktemp -d -p "$staged")
+cp ./*.http ./*.pem "$new"
+[ ! -e standby.state ] || cp standby.state "$new"
+mark='# from resolv.conf'
+servers=$(grep -s '^nameserver[^%]*$' "${DESTDIR:-}/etc/resolv.conf" | awk -v mark="$mark" '{ printf "\\n\\tnameserver dns%d %s:53 %s", NR, $2, mark }')
+sed "s|^\tcrt-base .*|\tcrt-base $home|; /^\tnameserver .*$mark/d; s|.*$mark.*|\t$mark$servers|" haproxy.cfg >"$new/haproxy.cfg"
+cat >"$new/show.pl" <<'END'
+# show.pl SOCKET TOPIC prints what HAProxy's runtime API shows. It fails if HAProxy is dead or hangs.
+use Socket;
+$SIG{ALRM} = sub { exit 1 };
+alarm 2;
+socket(my $api, AF_UNIX, SOCK_STREAM, 0);
+connect($api, pack_sockaddr_un($ARGV[0])) or exit 1;
+syswrite $api, "show $ARGV[1]\n";
+my @answer = <$api> or exit 1;
+print @answer;
+END
+# A haproxy.cfg that is not netbank's, such as the package's example, is replaced.
+if [ -e "$home/haproxy.cfg" ] && ! grep -q NETBANK_ "$home/haproxy.cfg"; then earlier="$earlier $(checksum "$home/haproxy.cfg")"; fi
+for file in "$new"/*; do stage "$file" "$home/${file##*/}"; done
+
+# After a reload, HAProxy still has the variables that the earlier file has set. These lines put them as a start would.
+defaults=${DESTDIR:-}/etc/default/haproxy
+! grep -s '^NETBANK_' "$defaults" || say "these lines of /etc/default/haproxy win over haproxy.cfg; delete those that are out of date" >&2
+{
+	echo global
+	grep -o 'NETBANK_\w*' "$staged/haproxy.cfg" | sort -u | sed 's/^/unsetenv /'
+	{
+		systemctl show --property=Environment --value haproxy 2>/dev/null | xargs -n1
+		[ ! -e "$defaults" ] || cat "$defaults"
+	} | tr -d "\"'\r" | sed -n "s/^ *\(NETBANK_\w*\)=\(..*\)/setenv \1 '\2'/p"
+} >"$new/.variables"
+socket=$(cat "$new/.variables" "$staged/haproxy.cfg" | tr -d "\"'\r" | awk '$1 ~ /^(pre)?setenv$/ && $2 == "NETBANK_SOCKET" && !found++ { print $3 }')
+socket=${DESTDIR:-}${socket:-/run/haproxy/admin.sock}
+show() { perl "$staged/show.pl" "$socket" "$1"; }
+
+sed "s|$home|$staged|" "$staged/haproxy.cfg" >"$staged/staged.cfg"
+said=$(haproxy -c -f "$new/.variables" -f "$staged/staged.cfg" 2>&1) || fail "HAProxy refuses haproxy.cfg, and nothing was changed: $said"
+for name in $(echo "$said" | sed -n "s/.*could not resolve address '\([^']*\)'.*/\1/p" | sort -u); do
+	# The sixth column is 2 for a server that is up (management guide, "show servers state").
+	! show 'servers state' | awk '$6 == 2' | grep -qF " $name " || fail "$name serves but does not resolve, so a reload would lose it; mend the name first"
+done
+{{- if .VirtualIP}}
+
+interface=
+peers=
+for address in{{range .Balancers}} {{.}}{{end}}; do
+	found=$(ip -o address show to "$address" | awk '{ print $2; exit }')
+	[ -n "$found" ] || { peers="$peers $address"; continue; }
+	interface=$found
+	own=$address
+done
+[ -n "$interface" ] || fail "this machine has none of the balancers' addresses:$peers"
+ip {{if .IPv6}}-6 {{end}}route show match {{.VirtualIP}} dev "$interface" | grep -qvw via || fail "{{.VirtualIP}} is not in the network of $own, so the balancers cannot share it"
+cat >"$new/.keepalived" <<END
+global_defs {
+	enable_script_security
+	script_user root
+	vrrp_version 3
+	vrrp_garp_master_refresh 10 # for a router that has missed the move
+}
+
+# It asks HAProxy itself and not the nodes, whose failure the other balancer could not mend.
+vrrp_script haproxy {
+	script "$(command -v perl) $home/show.pl $socket info"
+	interval 1
+	timeout 1
+	fall 2
+	rise 1
+}
+
+vrrp_instance netbank {
+	interface $interface
+	# Only the peers are heard, so other banks on this network can have the same number.
+	virtual_router_id 110
+	check_unicast_src
+	unicast_src_ip $own
+	unicast_peer {
+$(printf '\t\t%s\n' $peers)
+	}
+	advert_int 0.5
+	# Each move breaks the connections, so a balancer that returns leaves the address where it is.
+	state BACKUP
+	nopreempt
+	virtual_ipaddress {
+		{{.VirtualIP}}
+	}
+	track_script {
+		haproxy
+	}
+}
+END
+keepalived=${DESTDIR:-}/etc/keepalived/keepalived.conf
+stage "$new/.keepalived" "$keepalived"
+keepalived -t -f "$staged/keepalived.conf" || fail "keepalived refuses keepalived.conf, and nothing was changed"
+{{- end}}
+[ "${1:-}" != check ] || exit 0
+
+# Standby workers are meant to begin down, and a bank without host names needs no name server.
+echo "$said" | grep WARNING | grep -v -e 'DOWN, changed from server-state' -e 'has no nameservers' || true
+for file in "$new"/*; do [ "$file" = "$new/haproxy.cfg" ] || put "$file" "$home/${file##*/}"; done
+
+# reload waits for a new process, because systemctl also succeeds if HAProxy goes on with the old one.
+reload() {
+	old=$(show info | grep '^Pid:')
+	systemctl reload-or-restart haproxy || return 1
+	[ -z "${DESTDIR:-}" ] || return 0
+	deadline=$(($(date +%s) + 30))
+	until show info | grep '^Pid:' | grep -qvxF "$old"; do
+		[ "$(date +%s)" -lt $deadline ] || return 1
+		sleep 0.2
+	done
+}
+
+# The new file is tried behind the variables, and installed only if HAProxy runs with it.
+(
+	[ ! -e "$home/haproxy.cfg" ] || mv "$home/haproxy.cfg" "$new/.earlier"
+	trap 'mv "$new/.earlier" "$home/haproxy.cfg" 2>/dev/null || rm "$home/haproxy.cfg"' EXIT
+	trap 'exit 1' HUP INT PIPE TERM
+	umask 077
+	cat "$new/.variables" "$staged/haproxy.cfg" >"$home/haproxy.cfg" && reload
+) || fail "no new HAProxy answers at $socket, so the earlier haproxy.cfg stays; journalctl -u haproxy says why"
+put "$new/haproxy.cfg" "$home/haproxy.cfg"
+systemctl --quiet enable haproxy
+{{- if .VirtualIP}}
+put "$new/.keepalived" "$keepalived"
+systemctl --quiet enable keepalived
+systemctl reload-or-restart keepalived
+{{- end}}
+say "HAProxy serves{{if .VirtualIP}}, and keepalived runs for {{.VirtualIP}}{{end}}"

@@ -33,6 +33,8 @@ renew {{.Host}} {{.Folder}}
 renew {{.Host}} {{.Folder}}
 {{- end}}
 {{- if not .Local}}{{range .Balancers}}
-renew {{.}} haproxy 'systemctl reload haproxy'
+renew {{.}} haproxy 'if haproxy -c -f haproxy.cfg 2>&1 | grep "resolve address.*disabling" >&2; then
+	echo "a reload would lose that node; mend its name, or run deploy.sh haproxy if it is down anyway" >&2; exit 1
+fi; systemctl reload haproxy'
 {{- end}}{{end}}
 [ -z "$failed" ] || { echo "not renewed:$failed; repair that, and run this script again" >&2; exit 1; }
