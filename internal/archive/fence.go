@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"time"
 
@@ -64,6 +65,16 @@ func (a *Archive) recordNames(g generation) (names []string) {
 func (a *Archive) CheckGeneration(ctx context.Context, name string) error {
 	_, err := a.checkRestores(ctx, generationOf(name))
 	return err
+}
+
+// Unmounted reports whether the archive is a directory that lacks its mark.
+func (a *Archive) Unmounted(ctx context.Context) bool {
+	d, ok := a.store.(directory)
+	if !ok {
+		return false
+	}
+	_, err := limited(ctx, a, a.timeout, func(context.Context, func()) (fs.FileInfo, error) { return os.Stat(d.path(markName)) })
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 func (a *Archive) checkRestores(ctx context.Context, own generation) (records []string, err error) {

@@ -29,6 +29,8 @@ const (
 	FenceFailoverWait = 200 * time.Millisecond
 	// FenceEvery is the time between two questions of a running node.
 	FenceEvery = time.Second
+	// mountPoll is the same for a starting node whose archive is not mounted.
+	mountPoll = 100 * time.Millisecond
 )
 
 // Files in the data directory.
@@ -89,11 +91,21 @@ func OpenFence(c *config.Config, key *kek.Key, logger *slog.Logger, stop func())
 		return nil, err
 	}
 	if name, err := os.ReadFile(filepath.Join(c.DataDir, generationName)); err == nil && f.archive != nil {
-		if proof := f.awaitProof(func(ctx context.Context) error { return f.archive.CheckGeneration(ctx, string(name)) }); proof != nil {
+		if proof := f.awaitProof(func(ctx context.Context) error { return f.checkWhenMounted(ctx, string(name)) }); proof != nil {
 			return nil, f.keepProof(proof)
 		}
 	}
 	return f, nil
+}
+
+// checkWhenMounted checks a generation. After a boot, the storage may be mounted a moment after the node has started.
+func (f *Fence) checkWhenMounted(ctx context.Context, generation string) error {
+	for range ticks.NowAndEvery(ctx, mountPoll) {
+		if !f.archive.Unmounted(ctx) {
+			return f.archive.CheckGeneration(ctx, generation)
+		}
+	}
+	return fmt.Errorf("%s is not mounted", f.archive)
 }
 
 // Halted returns why the fence has stopped the node; nil: it has not.

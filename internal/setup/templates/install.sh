@@ -72,7 +72,7 @@ if [ ! -e "$state" ]; then
 fi
 sed -i "s|$home/|$staged/|g" "$staged/netbank.yaml"
 chown -hR netbank "$staged"
-flags=$(sed -n 's/^ExecStart=.* serve //p' "$staged/${target##*/}" | sed "s|{{.Home}}/|$staged/|g")
+flags=$(sed -z 's/\\\n/ /g' "$staged/${target##*/}" | sed -n 's|^ExecStart=.* serve ||p' | tail -n 1 | sed "s|{{.Home}}/|$staged/|g")
 if ! said=$(cd / && echo "$flags" | xargs runuser -u netbank -- "$program" config check 2>&1); then
 	echo "$said" | sed -E "/^(ok|note) /d; s|$staged/|$home/|g" >&2
 	fail "the node could not run with {{.Folder}}, so nothing was changed"

@@ -1,0 +1,130 @@
+package setup
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// standIns simulate machines for deploy.sh: each is a directory, and a node runs while it has the file "running".
+// The words typo, crashes and deaf in netbank.yaml fail the check, the start and the readiness. Time passes only when it is read.
+var standIns = map[string]string{
+	"ssh":     `export DESTDIR=$root/$1; shift; exec sh -c "$*"`,
+	"sudo":    `shift; exec "$@"`,
+	"runuser": `shift 3; exec "$@"`,
+	"date":    `printf %99s >>"$root/clock"; wc -c <"$root/clock"`,
+	"systemctl": `cd "$DESTDIR"; case "$*" in
+		*is-active*) [ -e running ] ;;
+		stop*) rm running && echo "-${DESTDIR##*/}" >>"$root/acts" ;;
+		start*) ! grep -q crashes etc/netbank/netbank.yaml || exit 1; [ -e running ] || echo "+${DESTDIR##*/}" >>"$root/acts"; : >running ;;
+		esac`,
+	"netbank": `case $1 in
+		config) ! grep typo "$4" ;;
+		status) host=${3#https://}; cd "$root/${host%:*}" && [ -e running ] && ! grep deaf etc/netbank/netbank.yaml ;;
+		cluster) [ ! -e "$root/no-spare" ] ;;
+		esac`,
+	"useradd": "", "chown": "", "journalctl": "", "sleep": "",
+}
+
+// machines are the three coordinators a, b and c of a running bank.
+type machines struct {
+	*bankFolder
+	root string
+}
+
+func newMachines(t *testing.T) *machines {
+	m := &machines{newBankFolder(t, "--hosts=a,b,c --core-addr=127.0.0.1:8583"), t.TempDir()}
+	for name, text := range standIns {
+		m.put(name, "#!/bin/sh\n"+text+"\n")
+	}
+	m.deploy("+a +b +c", "")
+	return m
+}
+
+func (m *machines) put(name, text string) {
+	m.Helper()
+	if err := os.WriteFile(filepath.Join(m.root, name), []byte(text), script); err != nil {
+		m.Fatal(err)
+	}
+}
+
+func (m *machines) remove(name string) {
+	m.Helper()
+	if err := os.Remove(filepath.Join(m.root, name)); err != nil {
+		m.Fatal(err)
+	}
+}
+
+func (m *machines) holds(name, want string) {
+	m.Helper()
+	if got, err := os.ReadFile(filepath.Join(m.root, name)); string(got) != want {
+		m.Errorf("%s has %q, want %q: %v", name, got, want, err)
+	}
+}
+
+// set ends the settings of some folders with a comment.
+func (m *machines) set(comment string, hosts ...string) {
+	for _, host := range hosts {
+		name := "nodes/" + host + "/" + NodeFile
+		m.save(name, string(m.files[name])+"# "+comment+"\n")
+	}
+}
+
+// deploy runs deploy.sh, and compares the stops (-) and starts (+). failure is a part of the output; empty: it must succeed.
+func (m *machines) deploy(acts, failure string, folders ...string) {
+	m.Helper()
+	m.put("acts", "")
+	cmd := exec.Command("sh", append([]string{filepath.Join(m.dir, "deploy.sh")}, folders...)...)
+	cmd.Env = []string{"root=" + m.root, "PATH=" + m.root + ":" + os.Getenv("PATH")}
+	out, err := cmd.CombinedOutput()
+	done, _ := os.ReadFile(filepath.Join(m.root, "acts"))
+	got := strings.Join(strings.Fields(string(done)), " ")
+	if got != acts || (err != nil) != (failure != "") || !strings.Contains(string(out), failure) {
+		m.Fatalf("did %q, want %q and the failure %q: %v\n%s", got, acts, failure, err, out)
+	}
+}
+
+func TestDeploy_NeverTakesDownASecondCoordinator(t *testing.T) {
+	m := newMachines(t)
+	m.deploy("", "")
+	m.set("good", "a", "b")
+	m.set("typo", "c")
+	m.deploy("", "no machine was changed")
+	m.set("deaf", "a", "b", "c")
+	m.deploy("-a +a", "a: the node is not ready")
+	m.deploy("", "a is not ready, so b was not restarted", "nodes/b/")
+	m.set("good", "a", "c")
+	m.set("crashes", "b")
+	m.deploy("-a +a -b", "b: netbank-coordinator.service has not started")
+	m.set("better", "a", "b", "c")
+	m.deploy("+b -a +a -c +c", "")
+	m.set("best", "a")
+	m.put("no-spare", "")
+	m.deploy("", "no node to spare", "nodes/a")
+	m.deploy("", "the folders are nodes/a nodes/b nodes/c", "nodes/d")
+}
+
+func TestDeploy_KeepsWhatWasChangedOnAMachine(t *testing.T) {
+	m := newMachines(t)
+	const home = "a/etc/netbank/"
+	m.put(home+"partner.pem", "renewed")
+	m.put(home+"kek", "rotated")
+	m.save("nodes/a/our logo.svg", "logo")
+	m.deploy("-a +a", "", "nodes/a")
+	m.holds(home+"partner.pem", "renewed")
+	m.holds(home+"kek", "rotated")
+	m.holds(home+"our logo.svg", "logo")
+	m.save("nodes/a/partner.pem", "another")
+	m.deploy("", "partner.pem exists and differs", "nodes/a")
+	m.save("nodes/b/kek", "another bank's")
+	m.deploy("", "kek exists and differs", "nodes/b")
+
+	// Earlier releases have left no record, but the folder knows its earlier files.
+	m.save("nodes/a/partner.pem", string(m.files["nodes/a/partner.pem"]))
+	m.remove("c/etc/netbank/.installed")
+	m.run("--renew")
+	m.deploy("-c +c", "", "nodes/c")
+	m.holds("c/etc/netbank/partner.pem", string(m.files["nodes/c/partner.pem"]))
+}
