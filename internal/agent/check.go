@@ -60,6 +60,7 @@ func Check(ctx context.Context, c config.Config) []Finding {
 	k.failed(wrong)
 	k.checkBrand()
 	k.checkSettings()
+	k.checkScaling()
 	k.checkDataDir()
 	k.checkArchive(ctx)
 	k.checkCertificates()
@@ -91,12 +92,11 @@ func CheckConnections(c config.Config) error {
 	return k.err()
 }
 
-// checkSettings is the part of Check that a start runs too.
+// checkSettings is the part of Check that a start runs too. A node that cannot scale still serves.
 func (k *checker) checkSettings() {
 	k.checkSecrets()
 	k.checkLists()
 	k.checkCore()
-	k.checkScaling()
 }
 
 // err joins the findings that are errors.
