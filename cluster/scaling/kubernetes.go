@@ -2,7 +2,6 @@ package scaling
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -52,7 +51,6 @@ type Kubernetes struct {
 	namespace string
 	server    *url.URL
 	dir       string
-	token     *func() string // nil: each request reads the file
 	client    *http.Client
 }
 
@@ -140,22 +138,6 @@ func NewKubernetes(c KubernetesConfig) (*Kubernetes, error) {
 			},
 		},
 	}, nil
-}
-
-// ReadAccountToken reads the token of the service account in dir; empty: ServiceAccountDir. kubelet replaces it about every hour.
-func ReadAccountToken(dir string) (string, error) {
-	text, err := os.ReadFile(filepath.Join(cmp.Or(dir, ServiceAccountDir), accountToken))
-	return strings.TrimSpace(string(text)), err
-}
-
-// UseToken has each request ask current for the token, and read the file only if that is empty. Call it before any other method.
-func (k *Kubernetes) UseToken(current func() string) { k.token = &current }
-
-func (k *Kubernetes) currentToken() (string, error) {
-	if k.token != nil && (*k.token)() != "" {
-		return (*k.token)(), nil
-	}
-	return ReadAccountToken(k.dir)
 }
 
 // Name implements Provider.
@@ -267,9 +249,9 @@ type statusError struct {
 
 func (e *statusError) Error() string { return fmt.Sprintf("%d: %s", e.code, e.said) }
 
-// call makes one request.
+// call makes one request. It reads the token each time, because kubelet replaces it about every hour.
 func (k *Kubernetes) call(ctx context.Context, method, path, kind string, body []byte, into any) error {
-	token, err := k.currentToken()
+	token, err := os.ReadFile(filepath.Join(k.dir, accountToken))
 	if err != nil {
 		return fault(err, phrase.New("scaling.kubernetes.token", "error", err), phrase.New("scaling.do.mount-token"))
 	}
@@ -277,7 +259,7 @@ func (k *Kubernetes) call(ctx context.Context, method, path, kind string, body [
 	if err != nil {
 		return fmt.Errorf("scaling: %w", err)
 	}
-	req.Header.Set("Authorization", "Bearer "+token)
+	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 	req.Header.Set("Accept", "application/json")
 	if kind != "" {
 		req.Header.Set("Content-Type", kind)

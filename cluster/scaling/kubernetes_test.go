@@ -227,14 +227,6 @@ func TestTheTokenIsReadForEachCall(t *testing.T) {
 	}
 }
 
-func TestTheLastGoodTokenOutlivesItsFile(t *testing.T) {
-	k, a, dir := kubernetes(t)
-	must(t, os.Remove(filepath.Join(dir, accountToken)))
-	k.UseToken(func() string { return a.token })
-	_, err := k.Status(t.Context())
-	must(t, err)
-}
-
 func faulty(t *testing.T, err error, what, remedy string) {
 	t.Helper()
 	var f *Fault

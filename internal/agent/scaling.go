@@ -56,9 +56,6 @@ func (a *Agent) openScaling(ctx context.Context, l *scaleSettings) error {
 		a.background.Go(func() { l.balancers.Run(a.backgroundCtx) })
 	}
 	provider, err := a.provider()
-	if k, ok := provider.(*scaling.Kubernetes); ok {
-		k.UseToken(a.files.KubernetesToken)
-	}
 	if err != nil || provider == nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"netbank/cluster/peer"
-	"netbank/cluster/scaling"
 	"netbank/frontend/egress"
 	"netbank/internal/agent/config"
 	"netbank/internal/archive"
@@ -13,11 +12,10 @@ import (
 
 // Outgoing gives the last good secrets of the outgoing connections, except the core's. An empty secret is none.
 type Outgoing struct {
-	GatewayToken    func() string
-	RiskToken       func() string
-	KubernetesToken func() string     // nil with another provider
-	ArchiveKeys     archive.KeySource // nil without an archive in S3
-	Proxy           *egress.Proxy     // nil: there is none
+	GatewayToken func() string
+	RiskToken    func() string
+	ArchiveKeys  archive.KeySource // nil without an archive in S3
+	Proxy        *egress.Proxy     // nil: there is none
 }
 
 func (f *Files) readOutgoing() (err error) {
@@ -33,10 +31,6 @@ func (f *Files) readOutgoing() (err error) {
 		errs = append(errs, f.loadSecret(&f.Proxy.CurrentCredentials, "--outbound-proxy-credentials-file", c.OutboundProxyCredentialsFile, c.ProxyCredentials))
 	}
 	coordinator := c.Role != peer.Worker.String()
-	if coordinator && c.Scale == config.ScaleKubernetes {
-		// A node that cannot scale still serves. The next read reports the error.
-		_ = f.loadSecret(&f.KubernetesToken, "--scale-account", "the file token", func() (string, error) { return scaling.ReadAccountToken(c.ScaleAccount) })
-	}
 	if coordinator && strings.HasPrefix(strings.ToLower(c.Archive), "s3://") {
 		keys := new(reloadable[archive.Keys])
 		f.ArchiveKeys = keys

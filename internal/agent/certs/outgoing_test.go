@@ -47,15 +47,13 @@ func TestOutgoingSecretsFollowTheirFilesAndOutliveBadOnes(t *testing.T) {
 		must(t, os.WriteFile(file, []byte(head+"hunter2\r\n"), 0o600))
 		want("hunter2", false)
 	}
-	var gateway, risk, proxy, pods, bucket config.Config
+	var gateway, risk, proxy, bucket config.Config
 	gateway.MessageGatewayTokenFile = file
 	f(gateway, func(f *Files) string { return f.GatewayToken() }, "", "hunter\x00\x00")
 	risk.RiskTokenFile = file
 	f(risk, func(f *Files) string { return f.RiskToken() }, "", "hunter1\nhunter2\n")
 	proxy.OutboundProxyFlags = config.OutboundProxyFlags{OutboundProxy: "proxy.example:3128", OutboundProxyCredentialsFile: file}
 	f(proxy, func(f *Files) string { return f.Proxy.CurrentCredentials() }, "bank:", "hunter")
-	pods.Scaling = config.Scaling{Scale: config.ScaleKubernetes, ScaleAccount: filepath.Dir(file)}
-	f(pods, func(f *Files) string { return f.KubernetesToken() }, "")
 	bucket.Archive = "s3://bank"
 	bucket.S3.Credentials = file
 	const head = "[default]\naws_access_key_id = id\naws_secret_access_key = "
