@@ -53,7 +53,7 @@ on() {
 	chosen "$2" || return 0
 	earlier=$(for file in replaced/*/"$2"/*; do [ ! -f "$file" ] || checksum "$file"; done | sort -u | tr '\n' ,)
 	tar -C "$2" -chf - . | ssh "${SSH_USER:+$SSH_USER@}$1" 'dir=$(mktemp -d) && trap "rm -rf $dir" EXIT && cd "$dir" && tar -xf - &&' \
-		'$([ "$(id -u)" = 0 ] || echo sudo -n)' env "machine=$1" "earlier=$earlier" sh install.sh "${3:-}"
+		'$([ "$(id -u)" = 0 ] || echo sudo -n)' env "machine=$1" "earlier=$earlier" sh install.sh "${3:-}" 9<&-
 }
 
 # await SECONDS COMMAND... repeats a command until it succeeds. If it never does, its last output is shown.
