@@ -77,11 +77,8 @@ func (w *writer) prometheus() {
 		}
 		return head + "[]"
 	})
-	// Job and files are named after the bank, so that several banks fit into one Prometheus.
-	job := "netbank-" + strings.NewReplacer(":", "-", "[", "", "]", "").Replace(w.plan.URL.Host)
-	config = strings.NewReplacer("job_name: netbank", "job_name: "+job, "_file: ", "_file: "+job+"-").Replace(config)
 	w.write(prometheusFile, public, []byte(w.monitorStandbys(config)))
 	w.write(alertsFile, public, prometheus.Alerts)
-	w.write("prometheus/"+job+"-"+operatorsCA+".pem", public, w.operators.Cert)
-	w.writePair("prometheus/"+job+"-monitoring", w.issue(w.operators, "prometheus"))
+	w.write("prometheus/"+operatorsCA+".pem", public, w.operators.Cert)
+	w.writePair("prometheus/monitoring", w.issue(w.operators, "prometheus"))
 }

@@ -73,18 +73,3 @@ func TestRemove_RefusesAnythingButOneStandby(t *testing.T) {
 	f("--hosts=a", "--remove=b", "has no standby workers")
 	f("--standby=localhost,localhost", "--remove=localhost", "localhost-1, localhost-2")
 }
-
-func TestTwoBanksShareNeitherAJobNorACertificateFile(t *testing.T) {
-	seen := map[string]bool{}
-	for _, flags := range []string{"", "--first-port=20000", "--hosts=fd00::1", "--hosts=a --customer-url=https://pay.bank.example"} {
-		b := newBankFolder(t, flags)
-		for _, found := range regexp.MustCompile(`(job_name|_file): ([\w.-]+)`).FindAllStringSubmatch(string(b.files[prometheusFile]), -1) {
-			name := found[2]
-			missing := found[1] == "_file" && b.files[path.Join("prometheus", name)] == nil
-			if missing || seen[name] {
-				t.Errorf("%s is missing, or also another bank's", name)
-			}
-			seen[name] = true
-		}
-	}
-}

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -35,7 +34,7 @@ func (c *hostChange) renew() {
 	c.Renewed = map[string][]string{}
 	successors := map[string]string{} // so that the copies of an authority stay alike
 	for _, folder := range folders {
-		for _, file := range c.issuedIn(folder) {
+		for _, file := range issuedFiles {
 			name := path.Join(folder, file)
 			info, err := os.Stat(filepath.Join(c.plan.Dir, name))
 			if os.IsNotExist(err) {
@@ -70,14 +69,6 @@ func (c *hostChange) renewScript() {
 		*plan
 		IssuedFiles []string
 	}{c.plan, issuedFiles}))
-}
-
-// issuedIn returns the issuedFiles for a folder. Those of Prometheus may have the job's name in front.
-func (c *hostChange) issuedIn(folder string) []string {
-	files := os.DirFS(filepath.Join(c.plan.Dir, folder))
-	authorities, _ := fs.Glob(files, "netbank-*-"+operatorsCA+".pem")
-	clients, _ := fs.Glob(files, "netbank-*-monitoring.pem")
-	return slices.Concat(issuedFiles, authorities, clients)
 }
 
 // successor returns the certificate that takes the place of one in a file, in PEM form; empty: it stays.

@@ -90,7 +90,7 @@ func TestKeysAreWhereTheyBelong(t *testing.T) {
 	f("nodes/10.0.0.2/partner", operatorsCA, "pay.bank.example", server, true)
 	f("haproxy/pay", operatorsCA, "pay.bank.example", server, true)
 	f("haproxy/check", operatorsCA, "", client, true)
-	f("prometheus/netbank-pay.bank.example-monitoring", operatorsCA, "", client, true)
+	f("prometheus/monitoring", operatorsCA, "", client, true)
 	f("operator/me", operatorsCA, "", client, true)
 	f("test/shop", partnersCA, "", client, true)
 	f("test/shop", operatorsCA, "", client, false)

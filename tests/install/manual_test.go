@@ -71,6 +71,9 @@ var stories = map[string][]step{
 	},
 	"every disk is lost": slices.Concat(installed, []step{
 		section(installing, "5. Send alerts to the bank's Alertmanager"),
+		// The bank's job is added a second time, as another bank's would be.
+		happens(`cp -r bank/prometheus merged && cp -r bank/prometheus merged/staging && grep '^ *sed .*scrape_configs' "$source/docs/monitoring.md" | sh >>merged/prometheus.yml`),
+		happens(`grep -q 'key_file: staging/' merged/prometheus.yml && promtool check config merged/prometheus.yml`),
 		happens(`sed 's/"id":[0-9]*/"id":1001/; s/"test-[a-z0-9]*"/"wang"/' bank/test/customer.ndjson >wang.ndjson`),
 		happens(`netbank customers import wang.ndjson --reason test`),
 		section(installing, "6. Open the bank"), happens(archived),

@@ -130,7 +130,7 @@ func (o *namedOperators) ruleHolds() {
 
 func (o *namedOperators) initIsOnePerson() {
 	approve := agreed("scale", "approve", "level")
-	o.says(1, `"prometheus" is no person`, o.byCertificate("prometheus/netbank-localhost-8080-monitoring", approve...)...)
+	o.says(1, `"prometheus" is no person`, o.byCertificate("prometheus/monitoring", approve...)...)
 	o.says(1, `"haproxy" is no person`, o.byCertificate("haproxy/check", approve...)...)
 	o.says(1, "token is no person", o.by("shared", o.plain[3], approve...)...)
 	o.says(0, "Done", o.by("shared", o.plain[3], o.adding("sue", "support")...)...)
