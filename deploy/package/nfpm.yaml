@@ -14,3 +14,5 @@ contents:
   - {src: "${TREE}/usr", dst: /usr, type: tree, expand: true}
 scripts:
   postinstall: deploy/package/postinst
+  preremove: deploy/package/prerm
+  postremove: deploy/package/postrm
