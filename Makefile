@@ -4,7 +4,7 @@ GO ?= go
 TOOL = $(GO) tool -modfile=.ci/tools.mod
 
 # A test file declares its tier with one of these build tags, or has none and runs in process. See CONTRIBUTING.md.
-TAGS = smoke,external,system,browser,strict,compat,benchmarks,simulator,generated,install
+TAGS = smoke,external,system,browser,strict,compat,benchmarks,simulator,generated,install,systemd
 RELEASES = $(notdir $(wildcard tests/compat/testdata/[0-9]*))
 # The releases from which a running cluster is upgraded: the two newest, so that the tests do not grow with each. `make test-long` takes all.
 UPGRADE_FROM := $(shell printf '%s\n' $(RELEASES) | sort -V | tail -n 2)
@@ -37,7 +37,7 @@ RACE = -race -tags pebblegozstd,external
 # fewer garbage collections. With -trimpath, a copy of this tree is not compiled again.
 GCFLAGS = '-gcflags=all=-dwarf=false -c=1'
 TESTING = test test-all test-extra unit unit-build smoke race race-build programs system system-1 system-2 browser strict compat
-TESTING += purego benchmarks installation simulator generated check format lint chaos chaos-sick orders-bugs quick plain long pure histories
+TESTING += test-systemd purego benchmarks installation simulator generated check format lint chaos chaos-sick orders-bugs quick plain long pure histories
 $(TESTING): export GOFLAGS := $(filter-out -trimpath $(GCFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath $(GCFLAGS)
 build programs unit unit-build race-build simulator generated format lint: export GOGC ?= 400
 # $(call stage,TARGETS) makes targets at the same time, and prints how long they took.
@@ -102,6 +102,15 @@ test-extra: go-version
 test-long: ## test-all with upgrades from all releases, every seed and scenario of the simulator, four times as many random histories, and a new seed
 	@seed=$$((RANDOM + 1)); echo "TEST_SEED=$$seed"; \
 	$(MAKE) --no-print-directory test-all UPGRADE_FROM='$(RELEASES)' SWEEP= RAPID_CHECKS=400 RAPID_SEED=$$seed NETBANK_SEED=$$seed
+
+test-systemd: build bin/netbank_0.4.0.deb ## install, break, upgrade and remove a bank on machines with a real systemd; needs root, and installs what else it needs
+	.ci/needs-systemd
+	$(call tier,systemd) -v -timeout 40m
+
+# The release's fixtures lack the files of its package, so this needs git's history.
+bin/netbank_0.4.0.deb: | build
+	set -eo pipefail; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive b59cf95a | tar -x -C "$$source"; \
+	GO=$(GO) "$$source/deploy/package/dist" $$($(GO) env GOARCH); mv "$$source"/dist/*.deb $@
 
 needs: ## install what `make test-all` needs besides Go
 	.ci/needs

@@ -3,4 +3,6 @@
 //
 // The tests TestManual_… take the commands of the README and the manual from the pages, run them, and compare the
 // output. Each machine of the manual is a network namespace, and testdata/machines stands in for ssh, sudo and systemd.
+//
+// TestSystemd does the same on Debian machines with the real ones, which testdata/systemd boots.
 package install

@@ -128,19 +128,22 @@ func TestManual_CommandsPrintWhatThePagesShow(t *testing.T) {
 			if name != underLoad {
 				t.Parallel()
 			}
-			r := newReader(t)
-			for _, s := range story {
-				if s.command != "" {
-					r.do(s.command)
-					continue
-				}
-				for _, e := range under(t, s.page, s.heading) {
-					changed := strings.NewReplacer(s.replace...).Replace
-					e.command, e.shown = changed(e.command), strings.Split(changed(strings.Join(e.shown, "\n")), "\n")
-					r.follow(e)
-				}
-			}
+			newReader(t).play(story)
 		})
+	}
+}
+
+func (r *reader) play(story []step) {
+	for _, s := range story {
+		if s.command != "" {
+			r.do(s.command)
+			continue
+		}
+		for _, e := range under(r.T, s.page, s.heading) {
+			changed := strings.NewReplacer(s.replace...).Replace
+			e.command, e.shown = changed(e.command), strings.Split(changed(strings.Join(e.shown, "\n")), "\n")
+			r.follow(e)
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,13 +26,13 @@ type payers struct {
 	demo      demo.Demo
 	roots     *x509.CertPool
 	who       demo.Identity
-	customers atomic.Int32 // who have paid; each pays once, since a code counts only once
+	customers atomic.Int32 // the number of the last who has paid; each pays once, since a code counts only once
 }
 
 const (
 	payersAtOnce     = 3
 	paymentsPerRound = 8
-	rounds           = 3
+	customersMax     = 100
 )
 
 func newPayers(t *testing.T) *payers {
@@ -44,9 +45,11 @@ func newPayers(t *testing.T) *payers {
 	}
 	p.roots.AppendCertsFromPEM([]byte(read(t, p.demo.Partner.CA)))
 	check(t, json.Unmarshal([]byte(sh(t, "jq '{password, totp}' bank/test/customer.ndjson")), &p.who))
-	sh(t, fmt.Sprintf(`jq -c '(range(%d) + 1) as $n | .id = 1000 + $n | .username = "payer\($n)"' bank/test/customer.ndjson >payers.ndjson &&
+	first := os.Getpid() * customersMax // an earlier process has used the codes of its customers
+	p.customers.Store(int32(first))
+	sh(t, fmt.Sprintf(`jq -c '(%d + range(%d) + 1) as $n | .id = 1000 + $n | .username = "payer\($n)"' bank/test/customer.ndjson >payers.ndjson &&
 		jq -c '.createsPerSecond = 100' bank/test/partner.ndjson >partner.ndjson &&
-		netbank customers import payers.ndjson --reason test && netbank partners import partner.ndjson --reason test`, rounds*paymentsPerRound))
+		netbank customers import payers.ndjson --reason test && netbank partners import partner.ndjson --reason test`, first, customersMax))
 	return p
 }
 

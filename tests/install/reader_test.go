@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -46,9 +47,21 @@ func newReader(t *testing.T) *reader {
 	if out, err := exec.Command("unshare", append(namespaces, "true")...).CombinedOutput(); err != nil && os.Getenv("CI") != "true" {
 		t.Skipf("this user cannot have namespaces: %v: %s", err, out)
 	}
-	r := &reader{shell: newShell(t, "/run/machines"), times: map[string]string{}}
+	r := startReader(newShell(t, "/run/machines"), "unshare", append(namespaces, "bash")...)
+	r.do(fmt.Sprintf(`ip link set lo up && mount -t tmpfs run /run && mkdir /run/programs && mount --bind %q /run/programs &&
+		cp -r "$source/tests/install/testdata/machines" /run`, filepath.Dir(programs.Bank)))
+	return r
+}
+
+// startReader runs a program that starts the reader's shell in namespaces.
+func startReader(s *shell, program string, args ...string) *reader {
+	t := s.T
+	t.Helper()
+	r := &reader{shell: s, times: map[string]string{}}
 	ctx, cancel := context.WithCancel(context.Background())
-	cmd := exec.CommandContext(ctx, "unshare", append(namespaces, "bash")...)
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that a lab can remove its cgroups
+	cmd.WaitDelay = 5 * time.Second
 	cmd.Dir, cmd.Env = r.home, append(r.env, "NETBANK_LAB_SAME_PRIORITY=true", "no_proxy=*", "TZ=UTC", "DISPLAY=", "WAYLAND_DISPLAY=")
 	keys, err := cmd.StdinPipe()
 	check(t, err)
@@ -68,8 +81,7 @@ func newReader(t *testing.T) *reader {
 	check(t, err)
 	tests, err := os.Executable()
 	check(t, err)
-	r.do(fmt.Sprintf(`source=%q tests=%q; ip link set lo up && mount -t tmpfs run /run && mkdir /run/programs && mount --bind %q /run/programs &&
-		cp -r "$source/tests/install/testdata/machines" /run`, source, tests, filepath.Dir(programs.Bank)))
+	r.do(fmt.Sprintf("source=%q tests=%q", source, tests))
 	return r
 }
 
