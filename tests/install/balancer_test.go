@@ -80,13 +80,14 @@ func TestBalancer_FollowsNamesAndReloadsWithoutLosingARequest(t *testing.T) {
 	sh(t, "netbank init --renew; sh bank/renew.sh 2>&1 | grep 'a reload would lose'")
 	up("10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.6")
 
-	sh(t, "echo '# renewed' >>"+etc+"haproxy/pay.pem; netbank init --replace moves.example=10.0.0.7; "+deploy)
+	sh(t, "netbank init --replace moves.example=10.0.0.7; "+deploy)
 	up("10.0.0.2 10.0.0.3 10.0.0.6 10.0.0.7")
-	sh(t, "grep renewed "+etc+"haproxy/pay.pem")
+	sh(t, "echo '# renewed' >>"+etc+"haproxy/pay.pem")
 	sh(t, "mkdir -p "+etc+`default; echo 'NETBANK_COORDINATOR_1="10.0.0.1"' >`+etc+"default/haproxy; "+deploy)
 	up("10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.6")
 	sh(t, "rm "+etc+"default/haproxy; "+deploy)
 	up("10.0.0.2 10.0.0.3 10.0.0.6 10.0.0.7")
+	sh(t, "grep renewed "+etc+"haproxy/pay.pem")
 
 	sh(t, "echo timout client 1s >>bank/haproxy/haproxy.cfg")
 	refused("timout")
