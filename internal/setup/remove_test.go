@@ -2,7 +2,6 @@ package setup
 
 import (
 	"io"
-	"path"
 	"reflect"
 	"regexp"
 	"strings"

@@ -72,13 +72,17 @@ func (m *machines) set(comment string, hosts ...string) {
 	}
 }
 
+func (m *machines) script(name string, args ...string) ([]byte, error) {
+	cmd := exec.Command("sh", append([]string{filepath.Join(m.dir, name)}, args...)...)
+	cmd.Env = []string{"root=" + m.root, "PATH=" + m.root + ":" + os.Getenv("PATH")}
+	return cmd.CombinedOutput()
+}
+
 // deploy runs deploy.sh, and compares the stops (-) and starts (+). failure is a part of the output; empty: it must succeed.
 func (m *machines) deploy(acts, failure string, folders ...string) {
 	m.Helper()
 	m.put("acts", "")
-	cmd := exec.Command("sh", append([]string{filepath.Join(m.dir, "deploy.sh")}, folders...)...)
-	cmd.Env = []string{"root=" + m.root, "PATH=" + m.root + ":" + os.Getenv("PATH")}
-	out, err := cmd.CombinedOutput()
+	out, err := m.script("deploy.sh", folders...)
 	done, _ := os.ReadFile(filepath.Join(m.root, "acts"))
 	got := strings.Join(strings.Fields(string(done)), " ")
 	if got != acts || (err != nil) != (failure != "") || !strings.Contains(string(out), failure) {
@@ -127,4 +131,14 @@ func TestDeploy_KeepsWhatWasChangedOnAMachine(t *testing.T) {
 	m.run("--renew")
 	m.deploy("-c +c", "", "nodes/c")
 	m.holds("c/etc/netbank/partner.pem", string(m.files["nodes/c/partner.pem"]))
+}
+
+func TestDeploy_KnowsWhatRenewHasInstalled(t *testing.T) {
+	m := newMachines(t)
+	m.run("--renew")
+	if out, err := m.script("renew.sh"); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	m.put("a/etc/netbank/partner.pem", "from a public authority")
+	m.deploy("", "", "nodes/a")
 }

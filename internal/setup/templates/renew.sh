@@ -4,6 +4,7 @@
 set -u
 cd "$(dirname "$0")" || exit 1
 failed=
+{{template "checksum"}}
 
 # on HOST runs the commands on its standard input as root.
 on() { {{if .Local}}sh -c{{else}}ssh "${SSH_USER:+$SSH_USER@}$1"{{end}} '$([ "$(id -u)" = 0 ] || echo sudo -n) sh -eu'; }
@@ -18,7 +19,8 @@ renew() {
 			cat <<-END
 				case "$earlier $(sha256sum <"$2/$file")" in
 				*"\$(sha256sum <$file | cut -c1-64)"*)
-					cp -p $file $file.new; echo "$(base64 <"$2/$file")" | base64 -d >$file.new; mv $file.new $file ;;
+					cp -p $file $file.new; echo "$(base64 <"$2/$file")" | base64 -d >$file.new; mv $file.new $file
+					(umask 077; echo "$(checksum "$2/$file") \$home/$file" >>.installed) ;;
 				*) echo "$1: \$home/$file was changed on the machine, and stays; copy it to $2, and renew again" >&2; status=1 ;;
 				esac
 			END
