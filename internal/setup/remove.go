@@ -2,9 +2,7 @@ package setup
 
 import (
 	"fmt"
-	"os"
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -59,9 +57,6 @@ func (c *hostChange) removeStandby() {
 	// Its whole group if it is alone there, or else its place in a list.
 	const places = `(?m)^ *- labels: .*\n *targets: \[%[1]s\]\n|^ *- %[1]s\n|%[1]s, *|(, *)?%[1]s`
 	c.deleteFrom(prometheusFile, fmt.Sprintf(places, `['"]`+regexp.QuoteMeta(n.Operator.String())+`['"]`))
-	if _, err := os.Stat(filepath.Join(c.plan.Dir, "renew.sh")); err == nil {
-		c.renewScript()
-	}
 }
 
 func (c *hostChange) deleteFrom(name, pattern string) {

@@ -61,7 +61,6 @@ func (c *hostChange) renew() {
 			}
 		}
 	}
-	c.renewScript()
 }
 
 func (c *hostChange) renewScript() {

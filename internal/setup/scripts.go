@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -40,12 +41,13 @@ func (c *hostChange) updateScripts() {
 	if p.Simulated != nil {
 		c.installScript(*p.Simulated)
 	}
+	if _, err := os.Stat(filepath.Join(p.Dir, "renew.sh")); err == nil || p.Renew {
+		c.renewScript()
+	}
 	if p.Local {
 		return
 	}
-	if !written(HAProxyFolder) {
-		c.write(path.Join(HAProxyFolder, installFile), script, c.render("haproxy.sh", p))
-	}
+	c.write(path.Join(HAProxyFolder, installFile), script, c.render("haproxy.sh", p))
 	c.deployScript(*c.bank)
 }
 

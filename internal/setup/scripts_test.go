@@ -28,19 +28,24 @@ var standIns = map[string]string{
 	"useradd": "", "chown": "", "journalctl": "", "sleep": "",
 }
 
-// machines are the three coordinators a, b and c of a running bank.
+// machines are those of a bank's folder.
 type machines struct {
 	*bankFolder
 	root string
 }
 
+// newMachines starts a bank with the coordinators a, b and c.
 func newMachines(t *testing.T) *machines {
 	m := &machines{newBankFolder(t, "--hosts=a,b,c --core-addr=127.0.0.1:8583"), t.TempDir()}
+	m.putStandIns()
+	m.deploy("+a +b +c", "")
+	return m
+}
+
+func (m *machines) putStandIns() {
 	for name, text := range standIns {
 		m.put(name, "#!/bin/sh\n"+text+"\n")
 	}
-	m.deploy("+a +b +c", "")
-	return m
 }
 
 func (m *machines) put(name, text string) {
@@ -107,7 +112,7 @@ func TestDeploy_NeverTakesDownASecondCoordinator(t *testing.T) {
 	m.set("best", "a")
 	m.put("no-spare", "")
 	m.deploy("", "no node to spare", "nodes/a")
-	m.deploy("", "the folders are nodes/a nodes/b nodes/c", "nodes/d")
+	m.deploy("", "choose from nodes/a nodes/b nodes/c", "nodes/d")
 }
 
 func TestDeploy_KeepsWhatWasChangedOnAMachine(t *testing.T) {
@@ -141,4 +146,19 @@ func TestDeploy_KnowsWhatRenewHasInstalled(t *testing.T) {
 	}
 	m.put("a/etc/netbank/partner.pem", "from a public authority")
 	m.deploy("", "", "nodes/a")
+}
+
+func TestDeploy_WantsOneActiveBalancer_AndCanLeaveOutADeadOne(t *testing.T) {
+	m := &machines{newBankFolder(t, "--hosts=a --balancer=10.0.0.11,10.0.0.12 --virtual-ip=10.0.0.10"), t.TempDir()}
+	m.putStandIns()
+	m.save("haproxy/install.sh", `[ "$1" = check ] || echo "+$machine" >>"$root/acts"`)
+	f := func(ip, failure string) {
+		t.Helper()
+		m.put("ip", "#!/bin/sh\n"+ip)
+		m.deploy("+10.0.0.11 +10.0.0.12", failure, "haproxy")
+	}
+	f(`echo "$DESTDIR" | grep '12$'`, "")
+	f("echo eth0", "10.0.0.10 is on 10.0.0.11 10.0.0.12")
+	f("", "10.0.0.10 is on no balancer")
+	m.deploy("+10.0.0.12", "", "10.0.0.12")
 }

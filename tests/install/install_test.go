@@ -145,7 +145,7 @@ func otherMachines(s *shell) {
 	need(s.T, "haproxy", "promtool", "systemd-analyze")
 	check(s.T, os.Mkdir(filepath.Join(s.home, "stubs"), 0o700))
 	for name, script := range map[string]string{
-		"ssh": `export DESTDIR=$HOME/machines/$1; mkdir -p "$DESTDIR/etc/haproxy"; exec sh -c "$2"`, "sudo": `shift; exec "$@"`,
+		"ssh": `export DESTDIR=$HOME/machines/$1; mkdir -p "$DESTDIR/etc/haproxy"; shift; exec sh -c "$*"`, "sudo": `shift; exec "$@"`,
 		"systemctl": `echo "${DESTDIR##*/}: systemctl $*"; [ "$2 $3" != "is-active netbank-coordinator.service" ]`, "useradd": "", "chown": "", "runuser": "",
 		// The machines' addresses are nobody's, so nothing may ask them.
 		"netbank": `[ "$1" != init ] || PATH=${PATH#*:} exec netbank "$@"; echo "4* worker up standby -"`,

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Checks each machine's folder there, and then installs and starts them one after the other. It stops at the first failure, and can be
 # repeated. A node whose files change is restarted; a file that was changed on its machine stays.
-# With arguments, such as nodes/10.0.0.4 haproxy, it installs only these folders.
+# With arguments, such as nodes/10.0.0.4 haproxy, it installs only these folders. A balancer's address stands for haproxy on that one alone.
 # You need to log in with ssh, as root or as a user of sudo without a password; SSH_USER names another user than ssh's default.
 # WAIT_SECONDS is how long a node may take to become ready.
 set -eu
@@ -41,19 +41,29 @@ patience=${WAIT_SECONDS:-120}
 case $patience in *[!0-9]* | 0?*) fail "WAIT_SECONDS is $patience; write a number such as 600" ;; esac
 
 folder_of() { echo "$2"; }
-folders=$(all folder_of)
-[ $# = 0 ] || folders=$(printf '%s\n' "$@" | sed 's|/$||')
-for folder in $folders; do
-	all folder_of | grep -xF -- "$folder" >/dev/null || fail "no machine gets $folder; the folders are $(all folder_of | uniq | xargs)"
+host_of() { echo "$1"; }
+known=$(all folder_of | uniq; balancers host_of)
+only=$known
+[ $# = 0 ] || only=$(printf '%s\n' "$@" | sed 's|/$||')
+for name in $only; do
+	echo "$known" | grep -qxF -- "$name" || fail "$name is neither a machine's folder nor a balancer; choose from $(echo "$known" | xargs)"
 done
-chosen() { echo "$folders" | grep -qxF "$1"; }
+named() { echo "$only" | grep -qxF "$1"; }
+chosen() { if [ "$2" = haproxy ]; then named haproxy || named "$1"; else named "$2"; fi; }
+
+# remote HOST COMMAND... keeps the lock from ssh, which may stay in the background.
+remote() {
+	login=${SSH_USER:+$SSH_USER@}$1
+	shift
+	ssh "$login" "$@" 9<&-
+}
 
 # on HOST FOLDER [MODE] runs the folder's install.sh as root, in a temporary copy.
 on() {
-	chosen "$2" || return 0
+	chosen "$1" "$2" || return 0
 	earlier=$(for file in replaced/*/"$2"/*; do [ ! -f "$file" ] || checksum "$file"; done | sort -u | tr '\n' ,)
-	tar -C "$2" -chf - . | ssh "${SSH_USER:+$SSH_USER@}$1" 'dir=$(mktemp -d) && trap "rm -rf $dir" EXIT && cd "$dir" && tar -xf - &&' \
-		'$([ "$(id -u)" = 0 ] || echo sudo -n)' env "machine=$1" "earlier=$earlier" sh install.sh "${3:-}" 9<&-
+	tar -C "$2" -chf - . | remote "$1" 'dir=$(mktemp -d) && trap "rm -rf $dir" EXIT && cd "$dir" && tar -xf - &&' \
+		'$([ "$(id -u)" = 0 ] || echo sudo -n)' env "machine=$1" "earlier=$earlier" sh install.sh "${3:-}"
 }
 
 # await SECONDS COMMAND... repeats a command until it succeeds. If it never does, its last output is shown.
@@ -92,7 +102,7 @@ needs_restart() { case "$restarts " in *" $1 "*) ;; *) return 1 ;; esac; }
 
 # Some coordinators of a closed bank, as in a restore, cannot become ready by themselves.
 if_ready() { ! ready "$3" >/dev/null 2>&1 || echo "$1"; }
-if_left_out() { chosen "$2" || echo "$1"; }
+if_left_out() { chosen "$1" "$2" || echo "$1"; }
 expects_quorum() { [ -z "$(coordinators if_left_out)" ] || [ -n "$(coordinators if_ready)" ]; }
 
 # await_node HOST TEST URL
@@ -102,7 +112,7 @@ await_node() {
 }
 
 await_coordinator() {
-	chosen "$2" || return 0
+	chosen "$1" "$2" || return 0
 	! needs_restart "$2" || return 0
 	if expects_quorum; then
 		await_node "$1" ready "$3"
@@ -124,10 +134,25 @@ If the bank can do without $1, stop its node yourself; deploy.sh then starts it 
 }
 
 deploy_worker() {
-	chosen "$2" || return 0
+	chosen "$1" "$2" || return 0
 	deploy "$1" "$2"
 	await_node "$1" stands_by "$3"
 }
+{{- with .VirtualIP}}
+
+if_active() { [ -z "$(remote "$1" ip -o address show to {{.}} </dev/null)" ] || echo "$1"; }
+one_active() {
+	active=$(balancers if_active | xargs)
+	echo "{{.}} is on ${active:-no balancer}"
+	[ "$(echo "$active" | wc -w)" -eq 1 ]
+}
+await_address() {
+	[ -z "$(balancers if_left_out)" ] || return 0
+	sleep 3 # by then, a balancer that cannot hear the others has taken the address too
+	await 10 one_active || fail "Exactly one balancer must have it: allow VRRP between them, and see journalctl -u keepalived. $stopped"
+	echo "$said"
+}
+{{- end}}
 
 command -v netbank >/dev/null || fail "netbank is not installed here; deploy.sh needs it to ask the nodes"
 exec 9<.
@@ -138,4 +163,7 @@ coordinators start_coordinator
 coordinators await_coordinator
 coordinators restart_coordinator
 balancers deploy
+{{- if .VirtualIP}}
+await_address
+{{- end}}
 workers deploy_worker
