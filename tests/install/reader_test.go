@@ -37,6 +37,7 @@ type reader struct {
 	*shell
 	keys    io.Writer
 	codes   *bufio.Scanner    // the exit code of each command
+	stuck   bool              // a command has not ended, so the shell takes no other
 	outputs int               // files so far
 	times   map[string]string // what was printed in place of a time on the page; later commands get that
 }
@@ -110,6 +111,7 @@ func (r *reader) enter(command string) (file, code string) {
 		}
 	case <-time.After(patience):
 	}
+	r.stuck = true
 	r.Fatalf("no end of\n$ %s\n%s", command, read(r.T, file))
 	return "", ""
 }

@@ -108,6 +108,9 @@ func TestSystemd(t *testing.T) {
 
 // saveJournals writes the machines' logs to where showLogs looks.
 func (r *reader) saveJournals() {
+	if !r.Failed() || r.stuck {
+		return
+	}
 	r.enter(`mkdir machines; for disk in /run/lab/10.*; do
 		journalctl -D $disk/root/var/log/journal -u 'netbank*' -u keepalived -n 20 >machines/${disk##*/}.log; done`)
 }
