@@ -44,6 +44,9 @@ func (w *writer) haproxy() {
 // IPv6 reports whether the balancers are known by IPv6 addresses.
 func (p *plan) IPv6() bool { return slices.ContainsFunc(p.Balancers, isIPv6) }
 
+// URLHasIP reports whether customers know the bank by an IP address.
+func (p *plan) URLHasIP() bool { return net.ParseIP(p.URL.Hostname()) != nil }
+
 // Bind returns the address at which HAProxy listens on a port.
 func (p *plan) Bind(port int) string {
 	host := ""

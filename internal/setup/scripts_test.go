@@ -21,8 +21,8 @@ var standIns = map[string]string{
 		start*) ! grep -q crashes etc/netbank/netbank.yaml || exit 1; [ -e running ] || echo "+${DESTDIR##*/}" >>"$root/acts"; : >running ;;
 		esac`,
 	"netbank": `case $1 in
-		config) ! grep typo "$4" ;;
-		status) host=${3#https://}; cd "$root/${host%:*}" && [ -e running ] && ! grep deaf etc/netbank/netbank.yaml ;;
+		config) ! grep typo "$4" && sed -n 's/# jornal/data-dir: it will be created/p' "$4" ;;
+		status) [ ! -e "$root/refused" ] || exit 77; host=${3#https://}; cd "$root/${host%:*}" && [ -e running ] && ! grep deaf etc/netbank/netbank.yaml ;;
 		cluster) [ ! -e "$root/no-spare" ] ;;
 		esac`,
 	"useradd": "", "chown": "", "journalctl": "", "sleep": "",
@@ -112,6 +112,10 @@ func TestDeploy_NeverTakesDownASecondCoordinator(t *testing.T) {
 	m.set("best", "a")
 	m.put("no-spare", "")
 	m.deploy("", "no node to spare", "nodes/a")
+	m.set("jornal", "a")
+	m.deploy("", "would start without its data", "nodes/a")
+	m.put("refused", "")
+	m.deploy("", "does not accept the files", "nodes/b")
 	m.deploy("", "choose from nodes/a nodes/b nodes/c", "nodes/d")
 }
 
@@ -127,6 +131,9 @@ func TestDeploy_KeepsWhatWasChangedOnAMachine(t *testing.T) {
 	m.holds(home+"our logo.svg", "logo")
 	m.save("nodes/a/partner.pem", "another")
 	m.deploy("", "partner.pem exists and differs", "nodes/a")
+	m.set("in both", "b")
+	m.put("b/etc/netbank/"+NodeFile, string(m.files["nodes/b/"+NodeFile])+"# in both\n")
+	m.deploy("-b +b", "", "nodes/b")
 	m.save("nodes/b/kek", "another bank's")
 	m.deploy("", "kek exists and differs", "nodes/b")
 
@@ -161,4 +168,6 @@ func TestDeploy_WantsOneActiveBalancer_AndCanLeaveOutADeadOne(t *testing.T) {
 	f("echo eth0", "10.0.0.10 is on 10.0.0.11 10.0.0.12")
 	f("", "10.0.0.10 is on no balancer")
 	m.deploy("+10.0.0.12", "", "10.0.0.12")
+	m.put("ip", "#!/bin/sh\necho \"$DESTDIR\" | grep '11$'")
+	m.deploy("+10.0.0.12 +10.0.0.11", "", "haproxy")
 }

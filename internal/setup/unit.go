@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"path"
@@ -16,7 +17,8 @@ import (
 // The unit in a folder has two parts: a copy of the package's, and from dropInMarker on, what init adds. install.sh cuts it there.
 const (
 	dropInMarker = "# What netbank init adds."
-	unitHeading  = "# Where the package has a unit of this name, only the last part of this file is installed, as a drop-in. So make your changes at the end.\n"
+	// unitHeading has the checksum of the first part, by which install.sh notices a change that would be lost.
+	unitHeading = "# Make your changes at the end. The first part (checksum %.8x) is installed only where the package has no unit of this name.\n"
 )
 
 var (
@@ -120,7 +122,9 @@ func (w *writer) writeUnit(s service, dropIn string) {
 		dropIn = writablePaths.ReplaceAllString(dropIn, "")
 	}
 	_, body, _ := strings.Cut(packagedCommand.ReplaceAllString(packaged, ""), "[Unit]\n")
-	w.write(path.Join(s.Folder, s.Unit), public, []byte(unitHeading+"[Unit]\n"+body+"\n"+dropInMarker+"\n"+dropIn))
+	first := "[Unit]\n" + body + "\n"
+	heading := fmt.Sprintf(unitHeading, sha256.Sum256([]byte(first)))
+	w.write(path.Join(s.Folder, s.Unit), public, []byte(heading+first+dropInMarker+"\n"+dropIn))
 }
 
 var (

@@ -42,6 +42,8 @@ var (
 			scenario("a typo in the folder changes no machine"),
 			section(installing, "Change a setting later"),
 			scenario("a setting is rolled out under load"),
+			scenario("a wrong value stops at the first node"),
+			scenario("wrong files are refused under load"),
 			scenario("no coordinator is restarted while another is down"),
 			scenario("a certificate that was renewed on the machine stays"),
 			scenario("installing the package stops no node"),
@@ -51,6 +53,7 @@ var (
 		}),
 		"faults": slices.Concat(newBank, []step{
 			scenario("payments settle soon after the loss of the active balancer"),
+			scenario("a balancer that reaches no node gives way"),
 			scenario("a node returns after a stray signal"),
 			scenario("a start does not wait for a quorum"),
 			scenario("a hanging archive holds up no start"),

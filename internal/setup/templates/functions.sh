@@ -37,7 +37,7 @@ replaces() {
 	! recorded "$1" "$2" || return 1
 	! from_folder "$2" || return 0
 	fail "$2 exists and differs from the folder's, and may have been changed here, so nothing was changed.
-To keep it, copy it into the folder. To install the folder's, move it away."
+To keep it, copy it into the folder, and deploy that before you edit it. To install the folder's, move it away."
 }
 
 # stage FILE TARGET puts the version that will be in force into $staged, and lists in $changes what will be installed.

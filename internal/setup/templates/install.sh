@@ -50,6 +50,9 @@ tr -d '\r' <"$name" | sed "s|^ExecStart=[^ ]\+|ExecStart=$program|" >"$text"
 case $program in /usr/bin/* | /usr/local/bin/*)
 	if [ -e "${program%/bin/*}/lib/systemd/system/$name" ] && grep -q "$marker" "$text"; then
 		target=$unit.d/init.conf
+		sed "1d; /$marker/,\$d" "$text" >"$staged/.packaged"
+		grep -q "$(checksum "$staged/.packaged")" "$text" ||
+			fail "{{.Folder}}/$name was changed in the part that is not installed; move that change to its end, and run netbank init --upgrade"
 		sed -i -n "/$marker/,\$p" "$text"
 	fi
 esac
@@ -76,6 +79,13 @@ flags=$(sed -z 's/\\\n/ /g' "$staged/${target##*/}" | sed -n 's|^ExecStart=.* se
 if ! said=$(cd / && echo "$flags" | xargs runuser -u netbank -- "$program" config check 2>&1); then
 	echo "$said" | sed -E "/^(ok|note) /d; s|$staged/|$home/|g" >&2
 	fail "the node could not run with {{.Folder}}, so nothing was changed"
+fi
+if echo "$said" | grep 'data-dir: .* will be created' && systemctl --quiet is-active "$name"; then
+	fail "the node would start without its data, so nothing was changed; correct data-dir, or stop the node and move its directory"
+fi
+# If both copies were edited alike, the node may still run with the earlier settings.
+if [ -z "$changes" ] && [ -e "$record" ] && ! recorded netbank.yaml "$home/netbank.yaml"; then
+	changes=" netbank.yaml"
 fi
 {{- end}}
 [ "$mode" != check ] || exit 0
