@@ -21,7 +21,7 @@ func TestVirtualIP_ClientsUseItAndScriptsReachEachBalancer(t *testing.T) {
 	b.run("--replace=10.0.0.3=10.0.0.4")
 	b.run("--renew")
 	for _, name := range []string{"deploy.sh", "renew.sh", "nodes/10.0.0.4/" + NodeFile} {
-		b.has(name, "10.0.0.11", "10.0.0.12", "!10.0.0.10 haproxy")
+		b.has(name, "10.0.0.11", "10.0.0.12", "!10.0.0.10 haproxy", `!"10.0.0.10"`)
 	}
 	b.has("haproxy/install.sh", "\t10.0.0.10\n")
 	for _, name := range []string{"haproxy/pay.pem", "nodes/10.0.0.1/partner.pem", "nodes/10.0.0.4/partner.pem"} {

@@ -80,7 +80,7 @@ if ! said=$(cd / && echo "$flags" | xargs runuser -u netbank -- "$program" confi
 	echo "$said" | sed -E "/^(ok|note) /d; s|$staged/|$home/|g" >&2
 	fail "the node could not run with {{.Folder}}, so nothing was changed"
 fi
-if echo "$said" | grep 'data-dir: .* will be created' && systemctl --quiet is-active "$name"; then
+if echo "$said" | grep -q 'data-dir: .* will be created' && systemctl --quiet is-active "$name"; then
 	fail "the node would start without its data, so nothing was changed; correct data-dir, or stop the node and move its directory"
 fi
 # If both copies were edited alike, the node may still run with the earlier settings.
