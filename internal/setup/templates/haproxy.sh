@@ -71,8 +71,9 @@ if [ "${1:-}" = probe ]; then
 fi
 
 case $changes in *pay.pem*)
-	said=$(openssl x509 -in pay.pem -noout -{{if .URLHasIP}}checkip{{else}}checkhost{{end}} {{.URL.Hostname}} -checkend 0) || fail "pay.pem has expired, or is no certificate; renew it"
-	case $said in *"NOT match"*) fail "pay.pem is not for {{.URL.Hostname}}; if the bank has another name now, correct test/bank.json and run netbank init --upgrade" ;; esac
+	openssl x509 -in pay.pem -noout -checkend 0 >/dev/null || fail "pay.pem has expired, or is no certificate; renew it"
+	openssl x509 -in pay.pem -noout -{{if .URLHasIP}}checkip{{else}}checkhost{{end}} {{.URL.Hostname}} | grep -q 'does match' ||
+		fail "pay.pem is not for {{.URL.Hostname}}; if the bank has another name now, correct test/bank.json and run netbank init --upgrade"
 esac
 
 sed "s|$home|$staged|" "$staged/haproxy.cfg" >"$staged/staged.cfg"
@@ -187,6 +188,7 @@ still_serves() {
 }
 
 undo() {
+	rm -f "$record" # there may have been none before
 	cp -a --remove-destination "$new/.before/." "$home"
 	[ -z "$served" ] || run_with "$new/.before/haproxy.cfg" || say "HAProxy has not taken the earlier files either; restart it" >&2
 	fail "$1, so the earlier files are back; journalctl -u haproxy may say why"
