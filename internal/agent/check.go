@@ -92,11 +92,17 @@ func CheckConnections(c config.Config) error {
 	return k.err()
 }
 
-// checkSettings is the part of Check that a start runs too. A node that cannot scale still serves.
+// checkSettings is the part of Check that a start runs too. It leaves out the programs for scaling, without which a node still serves.
 func (k *checker) checkSettings() {
 	k.checkSecrets()
 	k.checkLists()
 	k.checkCore()
+	if k.config.Role != peer.Worker.String() {
+		_, err := k.provider()
+		k.failed(err)
+		_, err = config.ParseTraffic(k.config.Traffic)
+		k.failed(err)
+	}
 }
 
 // err joins the findings that are errors.
@@ -242,8 +248,7 @@ func (k *checker) checkScaling() {
 			k.add(SeverityError, "%s: %v; install the program, and make it executable", flag, err)
 		}
 	}
-	provider, err := k.provider()
-	k.failed(err)
+	provider, _ := k.provider() // checkSettings reports the errors
 	switch p := provider.(type) {
 	case *scaling.Exec:
 		program("--scale-exec", p.Words)
@@ -252,8 +257,7 @@ func (k *checker) checkScaling() {
 			k.add(SeverityError, "--scale-dir: %v; name a directory that this user may write to", err)
 		}
 	}
-	balancers, err := config.ParseTraffic(c.Traffic)
-	k.failed(err)
+	balancers, _ := config.ParseTraffic(c.Traffic)
 	for _, b := range balancers {
 		if hook, ok := b.(*scaling.Hook); ok {
 			program("--traffic", hook.Words)

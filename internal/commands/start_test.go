@@ -107,7 +107,11 @@ func TestStartAndConfigCheckFailForTheSameMistakes(t *testing.T) {
 		f(role+"data-dir: ca.pem", exit.CodeDirectory, "not a directory")
 	}
 	f(roles["joiner"]+"scale: locale", exit.CodeUsage, "scale")
-	f(roles["joiner"]+"traffic: hook=./nowhere", exit.CodeUsage, "traffic")
+	f(roles["joiner"]+"traffic: hok=./nowhere", exit.CodeUsage, "traffic")
+	n.check(roles["joiner"]+"traffic: hook=./nowhere", "error.*traffic")
+	if err := n.start(roles["joiner"]+"traffic: hook=./nowhere", func() {}); err != nil {
+		t.Errorf("a node that only cannot scale does not start: %v", err)
+	}
 	f(roles["worker"]+"join-token-file: coordinator.token", exit.CodeUsage, "the token is for a coordinator")
 	if err := os.Mkdir(filepath.Join(n.dir, "founder"), 0o700); err != nil {
 		t.Fatal(err)
