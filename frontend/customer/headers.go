@@ -23,7 +23,9 @@ const svgPolicy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:;
 // permissions turns off access to things outside the page. Our script needs none of them.
 const permissions = "camera=(), display-capture=(), geolocation=(), hid=(), microphone=(), midi=(), payment=(), serial=(), usb=()"
 
-// securityHeaders returns the headers that every answer has.
+// securityHeaders returns the headers that every answer has. Left out on purpose are Clear-Site-Data (a known device's cookie
+// must outlive a session), Cross-Origin-Embedder-Policy (the pages embed nothing), Pragma and X-XSS-Protection (obsolete), and
+// max-age=0 (no-store covers it).
 func securityHeaders(secure bool) edge.Headers {
 	all := []string{
 		"Content-Security-Policy", policy,
