@@ -37,7 +37,7 @@ RACE = -race -tags pebblegozstd,external
 # fewer garbage collections. With -trimpath, a copy of this tree is not compiled again.
 GCFLAGS = '-gcflags=all=-dwarf=false -c=1'
 TESTING = test test-all test-extra unit unit-build smoke race race-build programs system system-1 system-2 browser strict compat
-TESTING += test-systemd purego benchmarks installation simulator generated check format lint chaos chaos-sick orders-bugs quick plain long pure histories
+TESTING += test-systemd purego benchmarks installation simulator generated check format lint chaos chaos-sick hard-day orders-bugs quick plain long pure histories
 $(TESTING): export GOFLAGS := $(filter-out -trimpath $(GCFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath $(GCFLAGS)
 build programs unit unit-build race-build simulator generated format lint: export GOGC ?= 400
 # $(call stage,TARGETS) makes targets at the same time, and prints how long they took.
@@ -233,6 +233,9 @@ chaos: build ## inflict random faults on a running bank for SECONDS (120), and c
 
 chaos-sick: build ## give one node a fault that lasts for SECONDS (25), and check that payments go on: SICK=slow-disk@leader
 	bin/netbank-lab chaos --seconds $(or $(SECONDS),25) --sick $(or $(SICK),all) $(CHAOSFLAGS)
+
+hard-day: build ## give one bank steady payments and one lasting fault after the other, for SECONDS (3600); the chart goes to results/
+	bin/netbank-lab chaos --sick day --seconds $(or $(SECONDS),3600) --rate 100 --data-dir results/hard-day-$$(date +%s) $(CHAOSFLAGS)
 
 chaos-bugs: go-version ## plant bugs into copies of netbank, and show that chaos finds each: BUGS="ended-session"
 	GO=$(GO) internal/lab/chaos/planted $(BUGS)

@@ -14,18 +14,30 @@ import (
 const (
 	archiveVariable = "NETBANK_LAB_ARCHIVE"
 	limitsVariable  = "NETBANK_LAB_LIMITS"
+	initVariable    = "NETBANK_LAB_INIT"
 )
 
 func switchedOn(variable string) bool { return os.Getenv(variable) == "1" }
 
 // Switches returns the variables that have turned features on, as NAME=1.
 func Switches() (on []string) {
-	for _, variable := range []string{archiveVariable, limitsVariable} {
+	for _, variable := range []string{initVariable, archiveVariable, limitsVariable} {
 		if switchedOn(variable) {
 			on = append(on, variable+"=1")
 		}
 	}
 	return on
+}
+
+// MeasuresInitSettings reports whether a measured bank is to have the settings of `netbank init`.
+func MeasuresInitSettings() bool { return switchedOn(initVariable) }
+
+// UseInitSettings gives the bank the settings that `netbank init` writes, instead of its own number of seats.
+func (d *Dev) UseInitSettings() {
+	d.Archive = d.path("archive")
+	d.HoldPayments = true
+	d.CoreSeatsAuto = true
+	d.CoreFixed = false
 }
 
 // ImportMandates runs `netbank mandates import` with one mandate of the demo partner for each customer, and returns their ids.

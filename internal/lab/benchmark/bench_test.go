@@ -157,7 +157,11 @@ func TestThroughputExpressMeasuresDebitsBesideAHelloWorld(t *testing.T) {
 		}
 		return r
 	}
-	f("1", "express")
+	t.Setenv("NETBANK_LAB_INIT", "1")
+	if r := f("1", "express"); r.Setting.CoreSeats != 0 || !strings.HasPrefix(r.Command, "NETBANK_LAB_INIT=1 ") {
+		t.Errorf("with the settings of init: %d seats, and repeated by %s", r.Setting.CoreSeats, r.Command)
+	}
+	t.Setenv("NETBANK_LAB_INIT", "")
 	t.Setenv("NETBANK_LAB_ARCHIVE", "1")
 	t.Setenv("NETBANK_LAB_LIMITS", "1")
 	if r := f("3", "express", "express-leader"); !strings.HasPrefix(r.Command, "NETBANK_LAB_ARCHIVE=1 NETBANK_LAB_LIMITS=1 bin/netbank-lab bench ") {

@@ -303,6 +303,10 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 		Processes: r.kinds(o, c.Generators), WorkerSignIns: o.WorkerSignIns, Balancer: strings.TrimPrefix(o.Balancer, "own"),
 		Webhooks: !o.NoWebhooks, WebhookSeconds: o.WebhookDelay.Seconds(), RecommendedWebhooks: o.RecommendedWebhooks,
 	}
+	if lab.MeasuresInitSettings() {
+		result.Setting.CoreSeats = 0
+		result.Setting.CoreSought = true
+	}
 	if o.Postgres {
 		result.Setting.CoreModel, result.Setting.CoreSpeed, result.Setting.CoreSync = report.PostgresCore, 0, true
 	}

@@ -185,6 +185,9 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 		ScaleAuto: b.ScaleAuto, CampaignLead: b.CampaignLead, NoCache: b.NoCache, RecommendedWebhooks: b.RecommendedWebhooks,
 		Core: "simulated", CoreSeatsAuto: b.CoreSeats == 0, CustomerTLS: b.CustomerTLS,
 	}
+	if lab.MeasuresInitSettings() {
+		d.UseInitSettings()
+	}
 	if b.Passkeys {
 		d.CustomerAddr = fmt.Sprint("localhost:", reserved.First)
 	}

@@ -92,12 +92,10 @@ func newRig(c *Command) (_ *rig, err error) {
 		CoreLimit: coreLimit, NoPhone: true, // the demo phone would hold every customer in each node's memory
 	}
 	r.flags = []string{"--snapshot-bytes", "1048576"}
-	if len(c.Sick) > 0 { // the settings of `netbank init`
+	if len(c.Sick) > 0 {
 		r.flags = nil
 		r.dev.CoreLimit = 0
-		r.dev.CoreSeatsAuto = true
-		r.dev.HoldPayments = true
-		r.dev.Archive = r.archiveDir()
+		r.dev.UseInitSettings()
 	}
 	r.suspectAddr = take()
 	r.core = r.newNode("core", r.dev.CoreArgs())

@@ -31,7 +31,7 @@ type Command struct {
 	CoreModel string          `help:"How the core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY." default:"fixed:10ms"`
 	Rush      time.Duration   `help:"How long each rush lasts, in which confirmations queue for a slow core. They come 8 s apart. 0: none." default:"12s"`
 	Faults    string          `help:"Only these faults, separated by commas, or none. Default: all that this machine allows."`
-	Sick      []string        `help:"Instead of random faults, give a new bank one fault that lasts for --seconds (25 or more), for each case: FAULT[=TIME]@leader, @follower or @worker, or all. Faults: slow-disk, closed-in, closed-out, blocked-log, closed-log, slow-names, silent-names, wrong-clock. Controls, without @: slow-disks, rush." placeholder:"CASE"`
+	Sick      []string        `help:"Instead of random faults, give a new bank one fault that lasts for --seconds (25 or more), for each case: FAULT[=TIME]@leader, @follower or @worker, or all. Faults: slow-disk, closed-in, closed-out, blocked-log, closed-log, slow-names, silent-names, wrong-clock. Controls, without @: slow-disks, rush. Or day: one bank takes --rate debits a second through one fault after the other, and a chart is written to --data-dir." placeholder:"CASE"`
 	DataDir   string          `help:"Directory for all data; it must be new or empty. Default: a temporary directory, deleted if no error was found." type:"path"`
 	Program   string          `help:"netbank-lab program to test. Default: this one." type:"existingfile"`
 	Check     string          `help:"Run nothing; check the history in this file." type:"existingfile" placeholder:"FILE"`

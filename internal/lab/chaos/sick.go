@@ -32,6 +32,7 @@ type trial struct {
 	load       *load
 	nodes      []*sickNode
 	background sync.WaitGroup
+	rate       int // of debits, per second
 	mandates   []string
 	began      time.Time // of the fault
 
@@ -44,10 +45,11 @@ type trial struct {
 // sickNode is a node with the means to make it sick.
 type sickNode struct {
 	*node
-	syncFile  string
-	logReader *os.File
-	names     nameServer
-	saysReady atomic.Bool
+	syncFile   string
+	logReader  *os.File
+	names      nameServer
+	saysReady  atomic.Bool
+	logBlocked bool
 }
 
 // runSick runs each case on a bank of its own.
@@ -58,10 +60,10 @@ func (c *Command) runSick(ctx context.Context, cases []sickCase) error {
 		one := *c
 		one.DataDir = filepath.Join(c.DataDir, fmt.Sprintf("%d-%s", i+1, s.fault))
 		one.Workers = 1
-		if s.role == atAll {
+		if s.role == atAll && s.fault != hardDay {
 			one.Workers = 0
 		}
-		if s.fault != closedIn && s.fault != closedOut && s.fault != wrongClock {
+		if !slices.Contains([]Fault{closedIn, closedOut, wrongClock, hardDay}, s.fault) {
 			one.Network = direct
 		}
 		say("%s", s)
@@ -81,6 +83,10 @@ func (c *Command) runSick(ctx context.Context, cases []sickCase) error {
 }
 
 func (t *trial) run(ctx context.Context, c *Command) (err error) {
+	t.rate = debitRate
+	if t.fault == hardDay {
+		t.rate = max(int(c.Rate), 1)
+	}
 	if t.rig, err = newRig(c); err != nil {
 		return err
 	}
@@ -109,10 +115,13 @@ func (t *trial) run(ctx context.Context, c *Command) (err error) {
 		return err
 	}
 	defer receiver.Close()
-	if err := t.warmUp(starting); err != nil {
+	if err := t.warmUp(starting, c.length()); err != nil {
 		return fmt.Errorf("payments fail before the fault: %w", err)
 	}
 	earlier := slices.Clone(t.load.requests)
+	if t.fault == hardDay {
+		return errors.Join(t.runDay(ctx, c.length()), t.audit(ctx, earlier), t.rig.crashes())
+	}
 	if err := t.begin(starting); err != nil {
 		return fmt.Errorf("the fault could not be inflicted: %w", err)
 	}
@@ -160,19 +169,27 @@ func (t *trial) close() {
 	t.background.Wait()
 }
 
-// begin chooses the node by its role, and makes it sick.
-func (t *trial) begin(ctx context.Context) error {
+// choose returns a node that has the role, and the leader.
+func (t *trial) choose(ctx context.Context, role string) (chosen, leader *sickNode, err error) {
 	found, err := t.rig.leader(ctx, settleLimit)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	leader := t.nodes[found.number-1]
-	sick := leader
-	switch t.role {
+	leader = t.nodes[found.number-1]
+	switch role {
 	case atFollower:
-		sick = t.nodes[leader.number%t.rig.coordinators]
+		return t.nodes[leader.number%t.rig.coordinators], leader, nil
 	case atWorker:
-		sick = t.nodes[t.rig.coordinators]
+		return t.nodes[t.rig.coordinators], leader, nil
+	}
+	return leader, leader, nil
+}
+
+// begin makes a node sick.
+func (t *trial) begin(ctx context.Context) error {
+	sick, leader, err := t.choose(ctx, t.role)
+	if err != nil {
+		return err
 	}
 	members, err := t.rig.cluster.Members(ctx, sick.member)
 	if err != nil {
@@ -184,7 +201,7 @@ func (t *trial) begin(ctx context.Context) error {
 	}
 	t.began = time.Now()
 	t.askStatus(ctx, leader)
-	return t.sicken(ctx, sick, leader)
+	return t.sicken(ctx, t.sickCase, sick, leader)
 }
 
 // audit repeats the debits from before the fault, and audits the bank. First it heals what could keep a bank that has
@@ -192,13 +209,7 @@ func (t *trial) begin(ctx context.Context) error {
 func (t *trial) audit(ctx context.Context, earlier []audit.Request) error {
 	ctx, cancel := context.WithTimeout(ctx, settleLimit)
 	defer cancel()
-	t.links.heal()
-	for _, n := range t.nodes {
-		if t.fault == blockedLog && n.logReader.SetReadDeadline(time.Time{}) == nil {
-			t.background.Go(n.copyLog)
-		}
-	}
-	if err := t.delaySyncs(0); err != nil {
+	if err := t.heal(); err != nil {
 		return err
 	}
 	repeated := t.repeat(ctx, earlier)

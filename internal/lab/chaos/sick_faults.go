@@ -89,6 +89,12 @@ func (c *Command) sickCases() (cases []sickCase, err error) {
 	if len(c.Sick) > 0 && misused {
 		return nil, fmt.Errorf("--sick needs --seconds %.0f or more, --nodes 3 or 5, --network links, and neither --plan nor --faults", sickLengthMin.Seconds())
 	}
+	if slices.Equal(c.Sick, []string{string(hardDay)}) {
+		if c.length() < dayLengthMin || c.DataDir == "" {
+			return nil, fmt.Errorf("--sick day needs --seconds %.0f or more, and a --data-dir for its chart", dayLengthMin.Seconds())
+		}
+		return []sickCase{{sickness: sickness{fault: hardDay}}}, nil
+	}
 	var all []sickCase
 	for _, s := range sicknesses {
 		for _, by := range s.times {
@@ -105,7 +111,7 @@ func (c *Command) sickCases() (cases []sickCase, err error) {
 		fault, by, timed := strings.Cut(fault, "=")
 		i := slices.IndexFunc(all, func(s sickCase) bool { return s.fault == Fault(fault) && s.role == role })
 		if i < 0 {
-			return nil, fmt.Errorf("--sick has %q; write all, or some of %v", text, all)
+			return nil, fmt.Errorf("--sick has %q; write all, day, or some of %v", text, all)
 		}
 		s := all[i]
 		if timed {
@@ -119,12 +125,12 @@ func (c *Command) sickCases() (cases []sickCase, err error) {
 }
 
 // sicken begins the fault at a node.
-func (t *trial) sicken(ctx context.Context, n, leader *sickNode) error {
-	switch t.fault {
+func (t *trial) sicken(ctx context.Context, s sickCase, n, leader *sickNode) error {
+	switch s.fault {
 	case slowDisk:
-		return putDuration(n.syncFile, t.by)
+		return putDuration(n.syncFile, s.by)
 	case slowDisks:
-		return t.delaySyncs(t.by)
+		return t.delaySyncs(s.by)
 	case tenfoldRush:
 		return t.rig.coreAdmin(http.MethodPut, "/model", smallCore)
 	case closedIn:
@@ -136,6 +142,7 @@ func (t *trial) sicken(ctx context.Context, n, leader *sickNode) error {
 	case silentNames:
 		n.names.silent.Store(true)
 	case blockedLog:
+		n.logBlocked = true
 		err := n.logReader.SetReadDeadline(time.Now())
 		t.background.Go(func() { _, _ = n.Output.WriteString(strings.Repeat("\n", pipeBytesMax)) })
 		return errors.Join(err, restart(ctx, t.rig.core)) // so that the node has something to log
@@ -145,6 +152,20 @@ func (t *trial) sicken(ctx context.Context, n, leader *sickNode) error {
 		return t.startCold(ctx, n, leader)
 	}
 	return nil
+}
+
+// heal ends the faults of links, name servers, blocked logs and disks.
+func (t *trial) heal() error {
+	t.links.heal()
+	for _, n := range t.nodes {
+		n.names.slow.Store(false)
+		n.names.silent.Store(false)
+		if n.logBlocked && n.logReader.SetReadDeadline(time.Time{}) == nil {
+			n.logBlocked = false
+			t.background.Go(n.copyLog)
+		}
+	}
+	return t.delaySyncs(0)
 }
 
 func (t *trial) delaySyncs(by time.Duration) (err error) {

@@ -24,13 +24,15 @@ type attempt struct {
 	noneReady bool // so it was not sent
 }
 
+func (a attempt) inTime() bool { return a.settled && a.took <= paymentTimeMax }
+
 // recovery returns from when on at most one of any hundred successive payments fails. It sorts the attempts.
 func recovery(attempts []attempt) (from time.Duration) {
 	slices.SortFunc(attempts, func(a, b attempt) int { return cmp.Compare(a.at, b.at) })
 	lastFailed := -1 // as if the one before the first had failed
 	from = attempts[0].at
 	for i, a := range attempts {
-		if a.settled && a.took <= paymentTimeMax {
+		if a.inTime() {
 			continue
 		}
 		if i-lastFailed < 100 {

@@ -25,13 +25,15 @@ const (
 )
 
 // warmUp links accounts and debits them, at every node.
-func (t *trial) warmUp(ctx context.Context) error {
+func (t *trial) warmUp(ctx context.Context, length time.Duration) error {
+	debits := t.rate * int(length.Seconds())
+	wanted := max(mandatesPerNode*len(t.nodes), 4*debits/bankDebitsMax) // so that no customer reaches the bank's limit
 	return harness.Poll(ctx, func() (bool, error) {
 		via := len(t.mandates) % len(t.nodes)
 		if mandate := t.link(via); mandate != "" && t.debit(ctx, via, mandate, t.newKey()).Status.Status == settled {
 			t.mandates = append(t.mandates, mandate)
 		}
-		return len(t.mandates) == mandatesPerNode*len(t.nodes), nil
+		return len(t.mandates) == wanted, nil
 	})
 }
 
@@ -53,7 +55,7 @@ func (t *trial) measure(ctx context.Context, length time.Duration) {
 			}
 		})
 	}
-	rate := debitRate
+	rate := t.rate
 	if t.fault == tenfoldRush {
 		rate = tenfoldRate
 	} else { // in a rush, customers would still stand in line long after its end
