@@ -1481,7 +1481,7 @@ components:
       properties:
         date: {type: string, format: date}
         status: {enum: [open, final, incomplete]}
-        final: {type: boolean, description: "The statement never changes."}
+        final: {type: boolean, description: "The statement does not change, unless a restore loses part of its day."}
         partnerId: {type: integer}
         gap: {enum: [upgrade, restore], description: "Why payments may be missing. Such a day does not become final."}
         from: {type: string, format: date-time}
