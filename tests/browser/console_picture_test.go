@@ -21,15 +21,15 @@ import (
 	"netbank/tests/programs"
 )
 
-// TestPictureOfTheConsole takes the picture that the README shows: a real cluster under load, whose simulated core slows
-// down. `make console-picture` runs it.
+// TestPictureOfTheConsole takes the picture that the README shows: a real cluster with a simulated core, at the start
+// of a sale. `make console-picture` runs it.
 func TestPictureOfTheConsole(t *testing.T) {
 	file := os.Getenv("NETBANK_CONSOLE_PICTURE")
 	if file == "" {
 		t.Skip("takes two minutes; NETBANK_CONSOLE_PICTURE names the file to write")
 	}
 	reserved := ports.ForTest(t, 100)
-	lab := startLab(t, "--alone=false", "--nodes", "3", "--customers", "3000", "--core-seats", "128", "--node-port", strconv.Itoa(reserved.First), "--control-addr", reserved.Addrs[99])
+	lab := startLab(t, "--alone=false", "--nodes", "3", "--customers", "6000", "--core-seats-auto", "--node-port", strconv.Itoa(reserved.First), "--control-addr", reserved.Addrs[99])
 	c := &consoleLab{bankLab: lab, browser: startBrowser(t), address: lab.Operator.URL, token: lab.operatorToken(t)}
 	o := c.operator(t, "en", true)
 	o.resize(1360, 1000, "light")
@@ -45,14 +45,12 @@ func TestPictureOfTheConsole(t *testing.T) {
 	}
 	o.sees(".plot[data-samples]:not(.blank)")
 
-	programs.Start(t, harness.Command{Program: programs.Lab, Args: []string{"crowd", "--data-dir", lab.Path("."), "--people", "2900", "--per-second", "30"}})
-	charted(15)
+	lab.netbank(t, "policy", "set", "--core-capacity", "100", "--reason", "measured in the rehearsal", "--yes")
 	lab.netbank(t, "scale", "out", "2", "--reason", "the sale begins", "--yes")
 	charted(15)
-	lab.faults(t, `{"extraLatencyMillis": 2500}`)
-	charted(25)
-	charted(30) // the gate has found out that the core needs more seats
-	o.sees("#verdict .button")
+	programs.Start(t, harness.Command{Program: programs.Lab, Args: []string{"crowd", "--data-dir", lab.Path("."), "--people", "5900", "--per-second", "60"}})
+	charted(30)
+	charted(30)
 	bottom := evaluate[float64](o.visitor, `document.querySelector('.charts').getBoundingClientRect().bottom`)
 	shot, err := png.Decode(bytes.NewReader(call(o.visitor, page.CaptureScreenshot, page.CaptureScreenshotParams{}).Data))
 	if err != nil {
