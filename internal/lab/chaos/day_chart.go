@@ -91,6 +91,7 @@ func drawDay(dir string, plan []period, attempts []attempt, used []usage) error 
 	say("  the chart is %s", file)
 	// Few browsers have the library's font. Arial has the same widths.
 	text := strings.ReplaceAll(svg.String(), "Liberation Sans", "Arial,sans-serif")
+	text = strings.ReplaceAll(text, ".00<", "<") // the library gives some whole numbers decimals
 	return os.WriteFile(file, []byte(text), 0o644)
 }
 
