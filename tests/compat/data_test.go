@@ -229,6 +229,7 @@ type index struct {
 	Passkeys           []string     // names besides passkeyName
 	Cursor, LastCursor string       // of a reader of the feed, and of the release's last event
 	Revoked            []importLine // each has a revoked credential, which only an import shows
+	Approved           []importLine // each widens access, and has an unused approval
 	ResetCodes         []resetCode  // from support
 }
 
@@ -300,17 +301,25 @@ func (n *node) contents(t *testing.T, extra index) []string {
 	for _, path := range paths {
 		lines = append(lines, flatten(t, path, n.get(t, n.operatorURL+"/api/v1/"+path))...)
 	}
-	for i, line := range extra.Revoked {
-		_, answer, err := n.call(http.MethodPost, n.operatorURL+"/api/v1/"+line.Kind+"?dryRun=true", line.Text)
-		check(t, err)
-		var counts struct{ Imported, Failed, Warned, Widened, Waiting int }
-		check(t, json.Unmarshal(answer, &counts))
-		lines = append(lines, fmt.Sprintf("revoked[%d] %s = %+v", i, line.Kind, counts))
-	}
+	lines = append(lines, n.dryRuns(t, "revoked", extra.Revoked)...)
+	lines = append(lines, n.dryRuns(t, "approved", extra.Approved)...)
 	for i := range lines {
 		lines[i] = strings.ReplaceAll(lines[i], n.customerURL, "")
 	}
 	return append(lines, n.repeats(t, extra.Express)...)
+}
+
+// dryRuns returns what an import would do with each line.
+func (n *node) dryRuns(t *testing.T, name string, imports []importLine) (lines []string) {
+	t.Helper()
+	for i, line := range imports {
+		_, answer, err := n.call(http.MethodPost, n.operatorURL+"/api/v1/"+line.Kind+"?dryRun=true", line.Text)
+		check(t, err)
+		var counts struct{ Imported, Failed, Warned, Widened, Waiting int }
+		check(t, json.Unmarshal(answer, &counts))
+		lines = append(lines, fmt.Sprintf("%s[%d] %s = %+v", name, i, line.Kind, counts))
+	}
+	return lines
 }
 
 // flatten returns a line "path = value" for each scalar in a JSON text.

@@ -346,17 +346,30 @@ func (r *recording) addOperator(name, role string) *node {
 	return &person
 }
 
-// awaitApproval leaves an import and a recovery that wait for a second operator.
+// awaitApproval leaves an approved import that is not used yet. Another import, a recovery and more seats wait for a second operator.
 func (r *recording) awaitApproval() {
 	person := r.addOperator("ann", "operator")
+	approver := r.addOperator("bob", "operator")
+	r.act("policy", "set", "--seats", "40")
 	r.act("approvals", "on", "--imports")
+	approved := customerLine(200, 998)
+	check(r.t, approver.operate("approvals", "approve", r.requestImport(person, approved), "--reason", "checked", "--yes"))
+	r.index.Approved = append(r.index.Approved, importLine{"customers", approved})
+	r.requestImport(person, customerLine(100, 999))
+	check(r.t, person.operate("customers", "recover", "settles", "--reason", "theft", "--yes"))
+	check(r.t, person.operate("policy", "set", "--seats", "48", "--reason", "a sale", "--yes"))
+}
+
+// requestImport imports a customer's line that widens access, and returns the number of the request for approval.
+func (r *recording) requestImport(person *node, line string) string {
 	dir := r.t.TempDir()
-	writeLines(r.t, dir, "customers.ndjson", []string{customerLine(100, 999)})
+	writeLines(r.t, dir, "customers.ndjson", []string{line})
 	err := person.operate("customers", "import", filepath.Join(dir, "customers.ndjson"), "--reason", "new phone")
-	if !strings.Contains(fmt.Sprint(err), "waiting for a second operator 1") {
+	request := regexp.MustCompile(`approvals approve (\d+)`).FindStringSubmatch(fmt.Sprint(err))
+	if request == nil || !strings.Contains(fmt.Sprint(err), "waiting for a second operator 1") {
 		r.t.Fatalf("the import does not wait: %v", err)
 	}
-	check(r.t, person.operate("customers", "recover", "settles", "--reason", "theft", "--yes"))
+	return request[1]
 }
 
 func (r *recording) newestCursor() string {
