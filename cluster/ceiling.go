@@ -2,19 +2,11 @@ package cluster
 
 import (
 	"cmp"
-	"math"
 	"time"
 
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
-)
-
-const (
-	// seatsHeadroom is a derived ceiling, as a multiple of the seats that the stated capacity needs at the median latency. The
-	// mean of a lognormal latency whose coefficient of variation is 1 is 1.41 times its median.
-	seatsHeadroom = 1.5
-	// derivedSeatsMax leaves room for the level emergency, which has half as many more.
-	derivedSeatsMax = gate.CeilingMax * 2 / 3
+	"netbank/internal/sizing"
 )
 
 // SeatsStatus is what bounds the calls inside the core.
@@ -28,10 +20,11 @@ type SeatsStatus struct {
 
 // Seats returns the bounds according to this node's copy of the journal.
 func (n *Node) Seats() SeatsStatus {
-	c, set := &n.cfg, n.storedPolicy()
-	s := SeatsStatus{Max: max(c.Gate.Ceiling, c.Reserve, c.Emergency), Stated: int(set.CoreCapacity), Latency: n.storedLatency()}
-	s.Ceilings = c.ceilings(set, s.Latency)
-	s.Derived = c.seats(set) == 0 && s.Ceilings[0] < c.normalSeatsMax()
+	c := n.cfg.sizing()
+	p := seatsPolicy(n.storedPolicy())
+	s := SeatsStatus{Max: max(c.Gate.Ceiling, c.Reserve, c.Emergency), Stated: int(p.Capacity), Latency: n.storedLatency()}
+	s.Ceilings = c.Ceilings(p, s.Latency)
+	s.Derived = c.Seats(p) == 0 && s.Ceilings[0] < c.NormalSeatsMax()
 	if c.AutoCeiling {
 		s.Max = cmp.Or(max(c.Reserve, c.Emergency), gate.CeilingMax)
 	}
@@ -43,43 +36,18 @@ func (n *Node) Ceiling(level uint32) int {
 	return n.Seats().Ceilings[min(level, journal.LevelEmergency)]
 }
 
-// seats returns the ceiling that is set for the normal level, or 0 if it is derived.
-func (c *Config) seats(set *journal.Policy) int {
-	if set.Seats > 0 || c.AutoCeiling {
-		return int(set.Seats)
-	}
-	return c.Gate.Ceiling
+func (c *Config) sizing() sizing.Config {
+	return sizing.Config{Gate: c.Gate, Reserve: c.Reserve, Emergency: c.Emergency, AutoLimit: c.AutoLimit, AutoCeiling: c.AutoCeiling, Line: c.Line}
 }
 
-// normalSeatsMax returns the most seats that the normal level can come to have unless a policy sets them.
-func (c *Config) normalSeatsMax() int {
-	if !c.AutoCeiling {
-		return c.Gate.Ceiling
-	}
-	return min(cmp.Or(c.Reserve, c.Emergency, derivedSeatsMax), derivedSeatsMax)
+// seatsPolicy returns what a stored policy says about seats, at the normal level.
+func seatsPolicy(set *journal.Policy) sizing.Policy {
+	return sizing.Policy{Capacity: float64(set.CoreCapacity), Seats: int(set.Seats)}
 }
 
-// seatsBeyond returns up to how many seats late answers may take the limit beyond a derived ceiling, or 0 if the ceiling is set.
-func (c *Config) seatsBeyond(set *journal.Policy) int {
-	if c.seats(set) > 0 {
-		return 0
-	}
-	return c.normalSeatsMax()
-}
-
-// neededSeats returns the seats that the stated capacity takes by Little's law, or 0 if a factor is unknown.
-func neededSeats(set *journal.Policy, latency time.Duration) int {
-	return int(math.Ceil(float64(set.CoreCapacity) * latency.Seconds()))
-}
-
-// ceilings returns the most seats of each level. A derived ceiling is at least the configured one, because a fast core may
-// reach its peak only at several times its unloaded latency.
-func (c *Config) ceilings(set *journal.Policy, latency time.Duration) [3]int {
-	normal, reserve, emergency := c.seats(set), c.Reserve, c.Emergency
-	if normal == 0 {
-		normal = min(max(int(seatsHeadroom*float64(neededSeats(set, latency))), c.Gate.Ceiling), c.normalSeatsMax())
-		emergency = cmp.Or(emergency, reserve, normal*3/2)
-		reserve = cmp.Or(reserve, min(normal*5/4, emergency))
-	}
-	return [3]int{normal, max(normal, reserve), max(normal, reserve, emergency)}
+// seatsPolicyInForce returns it for the level in force.
+func (n *Node) seatsPolicyInForce(set *journal.Policy) sizing.Policy {
+	p := seatsPolicy(set)
+	p.Level = int(min(n.Wishes().Level.Effective().Now.Value, journal.LevelEmergency))
+	return p
 }

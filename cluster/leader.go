@@ -8,6 +8,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/stream/wire"
+	"netbank/internal/sizing"
 )
 
 // phase is the stage of this node's leadership.
@@ -69,11 +70,9 @@ type leader struct {
 	holdOver        bool   // the journal was seen without a hold, so creates need not wait for its lock
 	startingIn      uint64 // the term in which a StartStatistics is under way
 	limit           storedLimit
-	latency         unloadedLatency
+	sizing          *sizing.Controller // sets the bounds of gate
 	storeSeatsAfter gate.Time
-	expected        expectedLimit
 	expiringTargets bool
-	ceiling         gateCeiling // the gate's, for the level in force
 	policy          policyVersions
 	adopted         Policy                    // the policy that the gate applies
 	linePausedUntil journal.Millis            // until when the line stands still because of that policy
@@ -375,10 +374,7 @@ func (l *leader) establishLeadership(term uint64, vote clockVote) {
 	l.n.resolver.inherit(open)
 	l.startClock(last, vote)
 	l.betterSince, l.clockRight = 0, l.now
-	l.latency.reset(l.n.storedLatency())
-	config := l.gateConfig(found)
-	l.gate, l.ceiling, l.policy, l.adopted = gate.New(config), gateCeiling{seats: config.Ceiling}, policyVersions{}, l.n.cfg.policy(new(journal.Policy))
-	l.applyPolicy()
+	l.startGate(found)
 	l.started, l.expired, l.pruned = l.now, l.now, l.now
 	// Calls without journal entries that earlier processes left inside the core have not been reported yet. A journal
 	// without a stamp cannot have had any.

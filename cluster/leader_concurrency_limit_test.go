@@ -52,7 +52,7 @@ func TestFoundLimit_NextLeaderStartsFromIt(t *testing.T) {
 			r.boot()
 			synctest.Wait()
 			time.Sleep(time.Second)
-			if began := r.node.Status().Gate.Found; began != int(limitCarryOver*float64(kept)) {
+			if began := r.node.Status().Gate.Found; began != kept*9/10 {
 				t.Errorf("the next leader starts with %d, want nine tenths of %d", began, kept)
 			}
 		})

@@ -8,6 +8,7 @@ import (
 
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/internal/sizing"
 )
 
 // DefaultRedirectShare is the redirect share until operators set one.
@@ -95,7 +96,8 @@ func (n *Node) storedPolicy() *journal.Policy {
 }
 
 func (c *Config) policy(set *journal.Policy) Policy {
-	p := Policy{Version: set.Version, At: set.At, Reason: set.Reason, Operator: set.Operator, Seats: c.seats(set), Shares: c.Gate.Shares, Weights: c.Gate.PartnerWeights}
+	p := Policy{Version: set.Version, At: set.At, Reason: set.Reason, Operator: set.Operator, Shares: c.Gate.Shares, Weights: c.Gate.PartnerWeights}
+	p.Seats = c.sizing().Seats(seatsPolicy(set))
 	p.RedirectShare, p.CoreCapacity, p.AutoCeiling = DefaultRedirectShare, int(set.CoreCapacity), c.AutoCeiling
 	if set.Version > 0 {
 		p.adopt(set)
@@ -116,8 +118,7 @@ func (l *leader) applyPolicy() {
 		l.policy = versions
 		l.adoptPolicy(l.n.PolicyInForce())
 	}
-	l.applyLevel(set)
-	l.applyExpectedLimit(set)
+	l.applySeats(l.n.seatsPolicyInForce(set))
 }
 
 // policyVersions are the versions of all that the policy in force depends on.
@@ -147,32 +148,10 @@ func (l *leader) applyShares(p Policy) {
 	l.decide(l.gate.SetShares(l.now, p.Shares, p.Weights, l.decisions[:0]))
 }
 
-// gateCeiling is what the gate was last told about its ceiling.
-type gateCeiling struct {
-	seats  int
-	most   int // see seatsBeyond
-	stated uint32
-}
-
-func (l *leader) applyLevel(set *journal.Policy) {
-	level := l.n.Wishes().Level.Effective().Now
-	ceiling := l.n.cfg.ceilings(set, l.latency.value)[min(level.Value, journal.LevelEmergency)]
-	is := gateCeiling{ceiling, l.n.cfg.seatsBeyond(set), set.CoreCapacity}
-	was := l.ceiling
-	if is == was {
-		return
-	}
-	l.ceiling = is
-	l.decide(l.gate.SetDerivedCeiling(l.now, ceiling, is.most, weightDebit*float64(is.stated), l.decisions[:0]))
-	if ceiling == was.seats {
-		return
-	}
-	l.n.logger.Info("the gate's ceiling has changed", "seats", ceiling, "were", was.seats, "level", level.Value)
-	if normal := &l.n.cfg.Gate; !normal.Seek {
-		limit := normal.Limit
-		if limit == 0 {
-			limit = min(gate.DefaultLimit, normal.Ceiling)
-		}
-		l.decide(l.gate.SetLimit(l.now, limit+ceiling-normal.Ceiling, l.decisions[:0]))
+func (l *leader) applySeats(p sizing.Policy) {
+	was := l.sizing.Ceiling()
+	l.decide(l.sizing.Apply(l.now, p, l.decisions[:0]))
+	if is := l.sizing.Ceiling(); is != was {
+		l.n.logger.Info("the gate's ceiling has changed", "seats", is, "were", was, "level", p.Level)
 	}
 }

@@ -40,7 +40,7 @@ var limitSources = map[string]string{
 	"how often one customer opens pages, at one node":                 "frontend/customer CustomerBurstMax CustomerEvery",
 	"wait for the password check":                                     "internal/agent passwordWait session shortWait",
 	"wait in the queue of confirmations":                              "internal/agent/config Flag.ConfirmWait cluster QueueWaitMax",
-	"queued confirmations":                                            "cluster QueuedMax lineQueueMax",
+	"queued confirmations":                                            "cluster QueuedMax internal/sizing lineQueueMax",
 
 	"creates a second, at one node":                     "frontend/partner Limits.CreatesPerSecond",
 	"reads a second, at one node":                       "frontend/partner Limits.PollsPerSecond",

@@ -61,6 +61,9 @@ const yamlReader = "core-adapter/yamlfile"
 // waitingRules is one too, because the pages and the simulator share it.
 const waitingRules = "internal/waiting"
 
+// sizing is one too, because the leader and the simulator share it.
+const sizing = "internal/sizing"
+
 // conditions is one too, because the agent's parts and the operator port share it.
 const conditions = "internal/health"
 
@@ -79,7 +82,7 @@ const passwordHash = "session/derive"
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, conditions, timeText, dialer, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, sizing, conditions, timeText, dialer, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -92,11 +95,12 @@ func TestImportsRunOneWay(t *testing.T) {
 	allowed := map[string][]string{
 		"cluster/journal": {},
 		"cluster/gate":    {},
-		"cluster":         {"cluster/journal", "cluster/gate", timeText, dialer},
+		"cluster":         {"cluster/journal", "cluster/gate", sizing, timeText, dialer},
 		"session":         {"cluster/journal", "cluster/gate", passwordHash},
 		passwordHash:      {},
 		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, conditions, dialer},
 		waitingRules:      {"cluster/gate"},
+		sizing:            {"cluster/gate"},
 		conditions:        {"cluster"}, // for phrases
 		timeText:          {},
 		yamlReader:        {},
@@ -105,7 +109,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		authenticator:     {},
 		"deploy":          {},
 		"docs":            {},
-		"bench":           {"core-adapter", "cluster/gate", waitingRules, authenticator, passwordHash}, // the congestion models and the gate, for simulations in virtual time
+		"bench":           {"core-adapter", "cluster/gate", waitingRules, sizing, authenticator, passwordHash}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
 			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, dialer, authenticator, passwordHash,
 		},
@@ -134,7 +138,7 @@ func TestImportsRunOneWay(t *testing.T) {
 func TestPurePackagesHoldNoGoroutineClockSocketFileOrRandomNumber(t *testing.T) {
 	imports := []string{"os", "net", "sync", "math/rand", "math/rand/v2", "crypto/rand", "runtime", "context", "log", "log/slog", "syscall", "unsafe"}
 	clock := []string{"Now", "Since", "Until", "After", "AfterFunc", "Sleep", "Tick", "NewTimer", "NewTicker"}
-	for _, p := range list(t, "./cluster/journal", "./cluster/gate", "./cluster/scaling/expansion", "./cluster/verdict", "./cluster/capacity", "./"+waitingRules, "./"+conditions) {
+	for _, p := range list(t, "./cluster/journal", "./cluster/gate", "./cluster/scaling/expansion", "./cluster/verdict", "./cluster/capacity", "./"+waitingRules, "./"+sizing, "./"+conditions) {
 		for _, name := range p.GoFiles {
 			set := token.NewFileSet()
 			file, err := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, 0)

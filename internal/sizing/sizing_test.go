@@ -1,25 +1,26 @@
-package cluster
+package sizing
 
 import (
 	"testing"
 	"time"
 
+	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 )
 
 func TestCeilings_FollowTheCapacityWithinWhatOperatorsSet(t *testing.T) {
-	f := func(c Config, set journal.Policy, want ...int) {
+	f := func(c Config, set Policy, want ...int) {
 		t.Helper()
 		c.Gate.Ceiling = 64
-		if got := c.ceilings(&set, 800*time.Millisecond); got != [3]int(want) {
+		if got := c.Ceilings(set, 800*time.Millisecond); got != [3]int(want) {
 			t.Errorf("%v, want %v", got, want)
 		}
 	}
-	auto, stated := Config{AutoCeiling: true}, journal.Policy{CoreCapacity: 500}
+	auto, stated := Config{AutoCeiling: true}, Policy{Capacity: 500}
 	f(auto, stated, 600, 750, 900)
-	f(auto, journal.Policy{}, 64, 80, 96)
-	f(auto, journal.Policy{CoreCapacity: journal.CapacityMax}, 2730, 3412, 4095)
-	f(auto, journal.Policy{CoreCapacity: 500, Seats: 48}, 48, 48, 48)
+	f(auto, Policy{}, 64, 80, 96)
+	f(auto, Policy{Capacity: journal.CapacityMax}, 2730, 3412, 4095)
+	f(auto, Policy{Capacity: 500, Seats: 48}, 48, 48, 48)
 	f(Config{AutoCeiling: true, Reserve: 30}, stated, 30, 30, 30)
 	f(Config{AutoCeiling: true, Emergency: 700}, stated, 600, 700, 700)
 	f(Config{Reserve: 96}, stated, 64, 96, 96)
@@ -51,4 +52,22 @@ func TestUnloadedLatency_ForgetsAFreakAndIgnoresLoad(t *testing.T) {
 	f(100, 200*ms, loaded, 200*ms)
 	f(3, 9000*ms, alone, 200*ms)
 	f(latencySamples, 400*ms, alone, 400*ms)
+}
+
+func TestController_StartsAtTheStatedCapacityUnlessTheCoreHasProvedSmaller(t *testing.T) {
+	config := Config{Gate: gate.Config{Seek: true, Ceiling: 64}, AutoLimit: true, AutoCeiling: true}
+	stated := Policy{Capacity: 200}
+	f := func(was Inherited, then Policy, wantLimit int) {
+		t.Helper()
+		c := New(config, stated, was)
+		c.Apply(0, stated, nil)
+		c.Apply(time.Second, then, nil)
+		if got := c.Gate().Snapshot().Found; got != wantLimit {
+			t.Errorf("after %+v, under %+v: a limit of %d, want %d", was, then, got, wantLimit)
+		}
+	}
+	f(Inherited{}, stated, 8)
+	f(Inherited{Latency: time.Second}, stated, 200)
+	f(Inherited{Latency: time.Second, Limit: 50}, stated, 45)
+	f(Inherited{Latency: time.Second, Limit: 50}, Policy{Capacity: 100}, 100)
 }
