@@ -84,14 +84,17 @@
 // So the gate holds a Bayesian posterior: for each of a dozen shapes that a core may have, with each of 76 knees, how
 // well that explains all samples so far, allowing for a core that changes. The limit belongs where the posterior expects
 // the most work. The limits that are tried lie around that point: far apart while much is unknown and samples come
-// quickly, close together otherwise, and never beyond twice or half of what was measured last. Only the shape counts, and
-// no time is compared with a usual one, so neither a slow network nor a slow core is mistaken for an overloaded one.
+// quickly, close together otherwise, and never beyond twice or half of what was measured last. In the posterior only the shape
+// counts, so neither a slow network nor a slow core is mistaken for an overloaded one.
 //
 // A core that suddenly does much less shows that within a second. A probe window with fewer calls then tells whether it
 // has merely lost capacity, which leaves the limit where it is, or has a new knee.
 //
 // Very slow calls cost a third of the seats, but only while that makes them faster. If it does not, the answers are merely
 // delayed, and the search climbs, even past a ceiling that was derived from a shorter latency (SetDerivedCeiling).
+//
+// With a stated capacity, the search starts at the seats which that needs at the core's usual latency (ExpectLimit), and
+// goes back if calls take twice as long.
 //
 // bench/sim runs the search against cores of many shapes.
 //

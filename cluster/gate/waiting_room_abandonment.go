@@ -116,7 +116,9 @@ func (c *abandonment) turns(p *Pace) (turns [GroupsMax]Turn) {
 	}
 	ahead, after := 0, time.Duration(0)
 	for i, g := range c.groups[:c.n] {
-		there := g.There * min(c.stays(g.Age+after)/c.stays(g.Age), 1)
+		staying := func(wait time.Duration) float64 { return g.There * min(c.stays(g.Age+wait)/c.stays(g.Age), 1) }
+		middle := p.after(staying(after)/2, after) // people also leave while their own group is being called
+		there := staying(middle)
 		ahead += g.Places
 		after = max(p.after(there, after), after) // rounding
 		turns[i] = Turn{ahead, after}

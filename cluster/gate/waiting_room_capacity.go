@@ -44,7 +44,9 @@ func (c *capacityEstimate) see(dt float64, l *Load) {
 	}
 	kept := math.Exp(-busy / capacitySmooth) // so a quiet night forgets nothing
 	c.work, c.busy = kept*c.work+work, kept*c.busy+busy
-	if c.fullFor -= dt; c.fullFor <= 0 {
+	c.fullFor -= dt
+	backlog := l.FlowQueue > queueCloses*c.perSecond
+	if c.fullFor <= 0 && !backlog { // with a backlog, the search's next try would make a slow core look well
 		c.perSecond = max(c.perSecond, c.stated)
 	}
 	if l.Done < 1 {

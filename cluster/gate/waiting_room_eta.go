@@ -19,7 +19,9 @@ type Pace struct {
 
 // Constants of the range of waiting times that customers are shown.
 const (
-	rangeWide   = 60 * time.Second // least width of the range
+	rangeNarrow = 10 * time.Second // width of the range at the turn
+	rangeGrowth = 2                // seconds of width that each second of waiting adds, up to rangeWide
+	rangeWide   = 60 * time.Second // least width for a longer wait
 	rangePart   = 0.4              // its width as a part of its middle, if that is more
 	rangeBefore = 0.3              // part of the range before the expected turn
 	rangeSoon   = 0.05             // part of it before the turn if a slow line recovers now
@@ -43,22 +45,32 @@ func (p Pace) Wait(ahead int) (from, to time.Duration, known bool) {
 		return 0, 0, false
 	}
 	if p.Guessed {
-		return 0, rangeWide, guessOff*float64(ahead)/p.PerSecond <= rangeWide.Seconds()
+		worst := guessOff * float64(ahead) / p.PerSecond
+		if worst > rangeWide.Seconds() {
+			return 0, rangeWide, false
+		}
+		return 0, leastWidth(durationOf(worst)), true
 	}
 	wait := p.Expected(ahead)
 	if wait > WaitKnownMax {
 		return 0, 0, false
 	}
-	from, to = rangeOf(wait, rangeBefore)
-	if soon, late := rangeOf(p.recovered(wait), rangeSoon); soon < from {
+	least := leastWidth(wait)
+	from, to = rangeOf(wait, least, rangeBefore)
+	if soon, late := rangeOf(p.recovered(wait), least, rangeSoon); soon < from {
 		from, to = soon, late
 	}
 	return max(from, 0), to, true
 }
 
+// leastWidth narrows the range as the turn comes near, because the core has less time to change.
+func leastWidth(wait time.Duration) time.Duration {
+	return min(rangeNarrow+rangeGrowth*wait, rangeWide)
+}
+
 // rangeOf returns a range of which a given part lies before an expected turn.
-func rangeOf(turn time.Duration, before float64) (from, to time.Duration) {
-	wide := max(rangeWide, time.Duration(rangePart/(1-rangePart*(0.5-before))*float64(turn)))
+func rangeOf(turn, least time.Duration, before float64) (from, to time.Duration) {
+	wide := max(least, time.Duration(rangePart/(1-rangePart*(0.5-before))*float64(turn)))
 	from = turn - time.Duration(before*float64(wide))
 	return from, from + wide
 }

@@ -24,7 +24,7 @@ type paceMeter struct {
 	perSecond float64 // the lasting rate, smoothed
 	mean      float64 // the mean of the lasting rate over minutes in which the line was not slow
 	measured  int     // windows in that mean
-	slowSince Time
+	slowSince Time    // the end of the last window in which it was not
 	window    float64 // flows that could have been carried in the present window
 	windowAt  Time
 	windows   int // since the line closed
@@ -34,6 +34,9 @@ type paceMeter struct {
 func (m *paceMeter) restart(now Time) {
 	*m = paceMeter{mean: m.mean, measured: m.measured, windowAt: now, slowSince: now}
 }
+
+// slow reports whether the last window found the line slow. Any other line keeps its pace, even if the mean is higher.
+func (m *paceMeter) slow() bool { return m.slowSince < m.windowAt }
 
 // measure counts the last dt seconds.
 func (r *Room) measure(dt float64) {
@@ -89,8 +92,9 @@ func (r *Room) Pace() Pace {
 		return Pace{PerSecond: r.lasting * called, Guessed: true}
 	}
 	p := Pace{PerSecond: m.perSecond * called}
-	if slow := r.now - m.slowSince; slow > 0 && m.mean > m.perSecond {
-		p.SlowFor, p.Then = min(time.Duration(paceLasts*float64(slow)), WaitKnownMax), m.mean*called
+	if m.slow() {
+		p.SlowFor = min(time.Duration(paceLasts*float64(r.now-m.slowSince)), WaitKnownMax)
+		p.Then = m.mean * called
 	}
 	p.Turns = r.abandonment.turns(&p)
 	return p
