@@ -15,11 +15,12 @@ func evenCore(times float64) Scenario {
 	return sale(congestion.Model{Kind: congestion.Servers, Servers: 5}, 0.01, 10, times)
 }
 
-// upTo is the adaptive limit under a ceiling, with a line and the queue that a bank has with one.
+// upTo is an installed bank whose operator has set core-seats.
 func upTo(seats int) Policy {
-	return Lined(Policy{Name: "seek", New: func(last int) Admission {
-		return gate.New(gate.Config{Seek: true, Ceiling: seats, Limit: last, QueueMax: 16_384})
-	}})
+	p := Installed()
+	p.sizing.Gate.Ceiling = seats
+	p.sizing.AutoCeiling = false
+	return p
 }
 
 // fate is how a sale went, as the mean over some seeds.

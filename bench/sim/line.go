@@ -73,9 +73,13 @@ func (r *run) openLine() {
 	r.line.room.SetStatedCapacity(r.s.Stated)
 	r.line.room.SetCoreProfile(known)
 	if g, ok := r.adm.(*gate.Gate); ok {
-		// Debits are guaranteed all that the room's lowest redirect share leaves.
+		// Debits are guaranteed all that the room's redirect share leaves.
 		shares := &r.ranks.shares
 		shares[gate.Express] = 1 - gate.RedirectShareMin - shares[gate.SignIn]
+		if r.sizing != nil {
+			r.line.room.SetRedirectShare(installedRedirectShare)
+			shares[gate.Express] = 1 - installedRedirectShare
+		}
 		g.SetShares(r.now, *shares, nil, nil)
 	}
 	if load, ok := r.adm.(loader); ok {
@@ -147,6 +151,9 @@ func (r *run) move() {
 	load, ok := r.adm.(loader)
 	if r.leaderless || !ok {
 		return
+	}
+	if r.sizing != nil && r.now-r.sizedAt >= leaderTick {
+		r.applySizing()
 	}
 	l := r.line
 	if r.s.rush != nil {

@@ -28,6 +28,11 @@ func tuningSeeds(n int) []uint64 {
 
 func with(t *testing.T, s Scenario, p Policy, seed uint64) Result {
 	t.Helper()
+	return finished(t, s, p, seed).result
+}
+
+func finished(t *testing.T, s Scenario, p Policy, seed uint64) *run {
+	t.Helper()
 	r, err := prepare(s, p, seed)
 	if err != nil {
 		t.Fatal(err)
@@ -37,7 +42,7 @@ func with(t *testing.T, s Scenario, p Policy, seed uint64) Result {
 	if r.result.Violations > 0 {
 		t.Errorf("%s, %s: %d violations", s.Name, p.Name, r.result.Violations)
 	}
-	return r.result
+	return r
 }
 
 func TestNothingStarves_AtHalfTheCoresCapacity(t *testing.T) {
@@ -239,8 +244,8 @@ func TestFlood_OtherPartnersLoseLessThanOnePercent(t *testing.T) {
 }
 
 func TestShownWaitsAreTrue_AtSteadyStateAndThroughAStepOfCapacity(t *testing.T) {
-	for _, name := range sample(3,
-		"hasty-10", "step", "knee-moves", "load-2", "load-5", "load-10-impatient", "flat-2", "slowdown", "bursts", "flood", "surge",
+	for _, name := range sample(4,
+		"hasty-10", "step", "knee-moves", "slowdown", "load-2", "load-5", "load-10-impatient", "flat-2", "bursts", "flood", "surge",
 	) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -254,6 +259,7 @@ func TestShownWaitsAreTrue_AtSteadyStateAndThroughAStepOfCapacity(t *testing.T) 
 				limit = Seek(0)
 			}
 			r := one(t, s.withDefaults(), Lined(limit))
+			t.Logf("%d of %d waits ended within their range", r.WaitsInside, r.WaitsKnown)
 			// A cold bank tells no range until it knows its core.
 			if r.Waits == 0 || float64(r.WaitsKnown) < 0.85*float64(r.Waits) || float64(r.WaitsInside) < 0.9*float64(r.WaitsKnown) {
 				t.Errorf("of %d waits, %d had a range at the start, and %d were within it", r.Waits, r.WaitsKnown, r.WaitsInside)

@@ -321,9 +321,10 @@ func (r *run) close() {
 // seatCount counts the seats independently, to check that the admission keeps to its limit. A seat is taken from the
 // grant until the leader hears of the answer, or until the core limit.
 type seatCount struct {
-	inside map[gate.Ticket]gate.Class
-	of     [gate.Classes]int
-	order  []grant
+	inside   map[gate.Ticket]gate.Class
+	of       [gate.Classes]int
+	order    []grant
+	timeouts int
 }
 
 type grant struct {
@@ -347,10 +348,18 @@ func (s *seatCount) end(t gate.Ticket) {
 	}
 }
 
-func (s *seatCount) taken(now time.Duration) int {
+// expire ends the calls that have had no answer within the core limit.
+func (s *seatCount) expire(now time.Duration) {
 	for len(s.order) > 0 && s.order[0].at+coreLimit <= now {
+		if _, ok := s.inside[s.order[0].ticket]; ok {
+			s.timeouts++
+		}
 		s.end(s.order[0].ticket)
 		s.order = s.order[1:]
 	}
+}
+
+func (s *seatCount) taken(now time.Duration) int {
+	s.expire(now)
 	return len(s.inside)
 }

@@ -8,6 +8,7 @@ import (
 	"netbank/bench/load"
 	"netbank/cluster/gate"
 	"netbank/core-adapter/simulated/congestion"
+	"netbank/internal/sizing"
 )
 
 // Admission decides which calls enter the core in a run. *gate.Gate is one.
@@ -26,6 +27,8 @@ type Policy struct {
 	Name string
 	New  func(last int) Admission
 	Line bool // new flows wait in a line when there are too many
+
+	sizing *sizing.Config // see Installed; a run then makes the gate without New
 }
 
 type call struct {
@@ -101,6 +104,11 @@ type run struct {
 	parked     []event
 	lastLimit  int
 
+	sizing      *sizing.Controller // nil unless the policy is Installed
+	stated      sizing.Policy
+	sizedAt     time.Duration // when stated was last applied
+	leaderSince time.Duration
+
 	seats  seatCount
 	ranks  precedence
 	rush   rushCounts
@@ -140,9 +148,10 @@ func prepare(scenario Scenario, policy Policy, seed uint64) (*run, error) {
 		return nil, err
 	}
 	if s.rush != nil && (!policy.Line || s.Length <= s.rush.from) {
-		return nil, fmt.Errorf("%w: %s under %s for %v; it needs a policy with a line, such as seek-line, and more than %v", ErrScenario, s.Name, policy.Name, s.Length, s.rush.from)
+		return nil, fmt.Errorf("%w: %s under %s for %v; it needs a policy with a line, such as installed, and more than %v", ErrScenario, s.Name, policy.Name, s.Length, s.rush.from)
 	}
-	r := &run{s: s, seed: seed, policy: policy, adm: policy.New(0), ranks: newPrecedence()}
+	r := &run{s: s, seed: seed, policy: policy, stated: sizing.Policy{Capacity: s.Stated}, ranks: newPrecedence()}
+	r.startAdmission(0)
 	var err error
 	if r.station, err = congestion.NewStation(s.Core); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrScenario, err)
@@ -366,6 +375,8 @@ func (r *run) atLeader(e event) {
 		}
 	case settles:
 		ticket, elapsed, late := c.ticket, c.elapsed, c.entered+c.elapsed-c.asked > r.timeLimit(c.op)
+		r.seats.expire(r.now)
+		r.measureLatency(c)
 		r.seats.end(e.ticket)
 		r.ranks.answered(elapsed, c.weight)
 		r.freeCall(e.at32)
@@ -427,7 +438,7 @@ func (r *run) follow(out []gate.Decision) {
 
 // overtakes counts a start that comes before more important work.
 func (r *run) overtakes(class gate.Class, weight float64, limit int) {
-	r.seats.taken(r.now)
+	r.seats.expire(r.now)
 	switch inversion, explained := r.ranks.starts(r.now, class, weight, r.seats.of[class], limit); {
 	case explained:
 		r.result.Shared++
@@ -613,7 +624,7 @@ func (r *run) turn(w Weather) {
 func (r *run) succeed() {
 	r.leaderless = false
 	gap := r.now - r.since
-	r.adm = r.policy.New(max(1, int(math.Round(limitKept*float64(r.lastLimit)))))
+	r.startAdmission(max(1, int(math.Round(limitKept*float64(r.lastLimit)))))
 	defer r.openLine()
 	for i := range r.calls {
 		c := &r.calls[i]

@@ -11,7 +11,7 @@ func TestRushes_TheBottleneckIsUsedAndNobodyActsAgain(t *testing.T) {
 	t.Parallel()
 	for _, s := range Rushes() {
 		t.Run(s.Name, func(t *testing.T) {
-			r := with(t, s, Lined(Seek(0)), TuningSeed)
+			r := with(t, s, Installed(), TuningSeed)
 			everyCustomerHasOneOutcome(t, s, r)
 			f := r.Rush
 			t.Logf("%+v", *f)

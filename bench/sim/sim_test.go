@@ -32,7 +32,7 @@ func TestEveryScenario(t *testing.T) {
 			t.Error(full.check())
 		}
 		s = short(s)
-		rs, err := Play(s, 7, Fixed(64), Off(), Lined(Seek(0)))
+		rs, err := Play(s, 7, Fixed(64), Off(), Lined(Seek(0)), Installed())
 		if err != nil {
 			t.Fatalf("%s: %v", s.Name, err)
 		}

@@ -17,7 +17,7 @@ import (
 // Command runs scenarios in virtual time.
 type Command struct {
 	Scenario string   `arg:"" optional:"" default:"all" help:"Scenarios to run, separated by commas; all runs every one but the rushes, rushes runs those, list only names them."`
-	Policy   []string `help:"Limits to compare: knee, knee/4, knee*4, fixed-N, seek, seek-N, off; with -line for a waiting line." default:"knee,knee/4,knee*4,off"`
+	Policy   []string `help:"Limits to compare: installed (as by netbank init), knee, knee/4, knee*4, fixed-N, seek, seek-N, off; with -line for a waiting line." default:"knee,knee/4,knee*4,off"`
 	Seed     uint64   `help:"First random seed. Use 1 to 1000 for tuning, and 1001 or higher for final results." default:"1"`
 	Seeds    int      `help:"Number of seeds to run; the table shows the mean." default:"1"`
 	Seconds  int      `help:"Simulated time per run; 0: as defined by the scenario."`
@@ -131,6 +131,8 @@ func policy(name string, s *sim.Scenario) (sim.Policy, error) {
 		return p, nil
 	}
 	switch name {
+	case "installed":
+		return sim.Installed(), nil
 	case "off":
 		return sim.Off(), nil
 	case "knee":
@@ -152,5 +154,5 @@ func policy(name string, s *sim.Scenario) (sim.Policy, error) {
 			return sim.Seek(limit), nil
 		}
 	}
-	return sim.Policy{}, fmt.Errorf("policy %q does not exist; choose knee, knee/4, knee*4, fixed-N, seek, seek-N or off, each optionally followed by -line for a waiting line", name)
+	return sim.Policy{}, fmt.Errorf("policy %q does not exist; choose installed, or one of knee, knee/4, knee*4, fixed-N, seek, seek-N or off, each optionally followed by -line for a waiting line", name)
 }
