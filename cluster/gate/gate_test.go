@@ -2,6 +2,7 @@ package gate
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -258,8 +259,12 @@ func TestLevelAtTheNodeAgreesWithTheGate(t *testing.T) {
 		refused := false
 		levels := o.g.Level()
 		reason, retry := levels[of.Class].Refuses(of)
+		onlyAtTheGate := []Reason{TooLate, Stalled, QueueFull}
+		if of.LetIn && o.g.queue.full(of.Class, min(of.Tier, Tiers-1), of.Partner) { // in an outage, a full queue gives the outage as its reason
+			onlyAtTheGate = append(onlyAtTheGate, Breaker)
+		}
 		for _, d := range o.g.Offer(now, of, nil) {
-			if d.Ticket == of.Ticket && d.Action == Refuse && reason == Admitted && d.Reason != TooLate && d.Reason != Stalled && d.Reason != QueueFull {
+			if d.Ticket == of.Ticket && d.Action == Refuse && reason == Admitted && !slices.Contains(onlyAtTheGate, d.Reason) {
 				t.Fatalf("the node would let %+v through, the gate refuses: %+v", of, d)
 			}
 			if d.Ticket == of.Ticket && d.Action == Refuse {

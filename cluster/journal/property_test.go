@@ -468,6 +468,9 @@ func TestStatusNeverGoesBack_InRandomHistories(t *testing.T) {
 				if s.cmd.GetBumpEpoch().GetRestoredAtMs() != 0 && !p.State.Final() {
 					p.Version = max(p.Version, after.Version) // a restore skips versions
 				}
+				if s.cmd.GetCloseContradictions() != nil || s.cmd.GetCloseManyContradictions() != nil {
+					p.Contradicted = after.Contradicted // the mark stops refunds, and leaves the status as it is
+				}
 				if kept && !changed[id] && after != p {
 					t.Fatalf("a payment changed, but no change was reported:\n%+v became\n%+v", p, after)
 				}
