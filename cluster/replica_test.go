@@ -94,111 +94,118 @@ func order(t testing.TB, n *Node, customer uint64) Confirmation {
 // With the real log and journal: everything that was answered is still present after a restart, and nothing was debited
 // twice.
 func TestNothingAcknowledgedIsLost_WithTheRealReplica(t *testing.T) {
-	dir, core := t.TempDir(), newFakeCore()
-	n := durable(t, dir, core, 16)
-	const customers = 8
-	populate(t, n, customers)
-	var mu sync.Mutex
-	settled := make(map[journal.PaymentID]bool)
-	var wg sync.WaitGroup
-	for c := range uint64(customers) {
-		wg.Go(func() {
-			for range 10 {
-				x := order(t, n, c+1)
-				got, err := n.Confirm(x)
-				if err != nil || got.Payment.State != journal.StateSettled {
-					t.Errorf("%+v, %v", got, err)
-					return
+	synctest.Test(t, func(t *testing.T) {
+		dir, core := t.TempDir(), newFakeCore()
+		n := durable(t, dir, core, 16)
+		const customers = 8
+		populate(t, n, customers)
+		var mu sync.Mutex
+		settled := make(map[journal.PaymentID]bool)
+		var wg sync.WaitGroup
+		for c := range uint64(customers) {
+			wg.Go(func() {
+				for range 10 {
+					x := order(t, n, c+1)
+					got, err := n.Confirm(x)
+					if err != nil || got.Payment.State != journal.StateSettled {
+						t.Errorf("%+v, %v", got, err)
+						return
+					}
+					mu.Lock()
+					settled[x.Payment] = true
+					mu.Unlock()
 				}
-				mu.Lock()
-				settled[x.Payment] = true
-				mu.Unlock()
-			}
-		})
-	}
-	wg.Wait()
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
-	n = durable(t, dir, core, 16)
-	defer n.Close()
-	if _, err := n.Submit(expireCall(nil).cmd, time.Now().Add(30*time.Second)); err != nil {
-		t.Fatal(err)
-	}
-	found := 0
-	n.Payments(func(p journal.Payment) bool {
-		if settled[p.ID] {
-			found++
-			if p.State != journal.StateSettled {
-				t.Errorf("%v is %v", p.ID, p.State)
-			}
-			if moved := core.moved(p.ID); moved != 1 {
-				t.Errorf("%v was debited %d times", p.ID, moved)
-			}
+			})
 		}
-		return true
+		wg.Wait()
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+		n = durable(t, dir, core, 16)
+		defer n.Close()
+		if _, err := n.Submit(expireCall(nil).cmd, time.Now().Add(30*time.Second)); err != nil {
+			t.Fatal(err)
+		}
+		found := 0
+		n.Payments(func(p journal.Payment) bool {
+			if settled[p.ID] {
+				found++
+				if p.State != journal.StateSettled {
+					t.Errorf("%v is %v", p.ID, p.State)
+				}
+				if moved := core.moved(p.ID); moved != 1 {
+					t.Errorf("%v was debited %d times", p.ID, moved)
+				}
+			}
+			return true
+		})
+		if found != customers*10 || len(settled) != found {
+			t.Errorf("only %d of %d settled payments are there after the restart", found, len(settled))
+		}
 	})
-	if found != customers*10 || len(settled) != found {
-		t.Errorf("only %d of %d settled payments are there after the restart", found, len(settled))
-	}
 }
 
 // A bank tries netbank with its core and then sets it up anew, or has lost everything, backups included. The new
 // journal once gave the references of the old one again. To the core, these payments were repeats: it answered with the
 // outcomes of the old ones, and moved no money.
 func TestRule5_NewJournalRepeatsNoReferenceOfAnEarlierOne(t *testing.T) {
-	given := make(map[string]bool)
-	for range 2 {
-		n := durable(t, t.TempDir(), newFakeCore(), 16)
-		populate(t, n, 1)
-		for range 3 {
-			got, err := n.Confirm(order(t, n, 1))
-			if rrn := got.Payment.Wire.RRN; err != nil || rrn == "" || given[rrn] {
-				t.Errorf("a payment has the reference %q, which was given before: %t, %v", rrn, given[rrn], err)
+	synctest.Test(t, func(t *testing.T) {
+		given := make(map[string]bool)
+		for range 2 {
+			time.Sleep(100 * time.Millisecond) // setting a bank up takes no virtual time
+			n := durable(t, t.TempDir(), newFakeCore(), 16)
+			populate(t, n, 1)
+			for range 3 {
+				got, err := n.Confirm(order(t, n, 1))
+				if rrn := got.Payment.Wire.RRN; err != nil || rrn == "" || given[rrn] {
+					t.Errorf("a payment has the reference %q, which was given before: %t, %v", rrn, given[rrn], err)
+				}
+				given[got.Payment.Wire.RRN] = true
 			}
-			given[got.Payment.Wire.RRN] = true
+			if err := n.Close(); err != nil {
+				t.Fatal(err)
+			}
 		}
-		if err := n.Close(); err != nil {
-			t.Fatal(err)
-		}
-	}
+	})
 }
 
 // The audit reads everything while the bank continues to work. If entries had to wait for one long read, the guard
 // would take the disk for hung, and end the process after 3 s.
 func TestAuditDoesNotDelayEntries(t *testing.T) {
-	n := durable(t, t.TempDir(), newFakeCore(), 16)
-	defer n.Close()
-	populate(t, n, 2)
-	first, other := order(t, n, 1), order(t, n, 2)
-	seen := make(map[journal.PaymentID]int)
-	n.Payments(func(p journal.Payment) bool {
-		seen[p.ID]++
-		if len(seen) > 1 {
+	synctest.Test(t, func(t *testing.T) {
+		n := durable(t, t.TempDir(), newFakeCore(), 16)
+		defer n.Close()
+		populate(t, n, 2)
+		first, other := order(t, n, 1), order(t, n, 2)
+		seen := make(map[journal.PaymentID]int)
+		n.Payments(func(p journal.Payment) bool {
+			seen[p.ID]++
+			if len(seen) > 1 {
+				return true
+			}
+			// An entry is applied while the audit is processing a payment.
+			done := make(chan error, 1)
+			go func() {
+				got, err := n.Confirm(other)
+				if err == nil && got.Payment.State != journal.StateSettled {
+					err = fmt.Errorf("the payment is %v", got.Payment.State)
+				}
+				done <- err
+			}()
+			select {
+			case err := <-done:
+				if err != nil {
+					t.Error(err)
+				}
+			case <-time.After(2 * time.Second):
+				t.Error("no entry was applied for 2 s while the audit read the payments")
+			}
 			return true
+		})
+		if len(seen) != 2 || seen[first.Payment] != 1 || seen[other.Payment] != 1 {
+			t.Errorf("the audit saw %v", seen)
 		}
-		// An entry is applied while the audit is processing a payment.
-		done := make(chan error, 1)
-		go func() {
-			got, err := n.Confirm(other)
-			if err == nil && got.Payment.State != journal.StateSettled {
-				err = fmt.Errorf("the payment is %v", got.Payment.State)
-			}
-			done <- err
-		}()
-		select {
-		case err := <-done:
-			if err != nil {
-				t.Error(err)
-			}
-		case <-time.After(2 * time.Second):
-			t.Error("no entry was applied for 2 s while the audit read the payments")
-		}
-		return true
 	})
-	if len(seen) != 2 || seen[first.Payment] != 1 || seen[other.Payment] != 1 {
-		t.Errorf("the audit saw %v", seen)
-	}
 }
 
 // Pebble panics if it is read after its close.

@@ -456,7 +456,12 @@ func TestCeilingWorksWithAnyHTTPServer(t *testing.T) {
 	}
 	defer ln.Close()
 	go (&fasthttp.Server{Handler: func(ctx *fasthttp.RequestCtx) { ctx.Response.SetBodyString("ok") }}).Serve(ln)
-	r, err := Ceiling(t.Context(), ln.Addr().String(), 8, 50*time.Millisecond)
+	length := 50 * time.Millisecond
+	r, err := Ceiling(t.Context(), ln.Addr().String(), 8, length)
+	for err == nil && r.Completed+r.Failed == 0 && length < 10*time.Second { // the machine may have paused for all of it
+		length *= 2
+		r, err = Ceiling(t.Context(), ln.Addr().String(), 8, length)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,6 +26,9 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // patience limits waits that normally end quickly.
 const patience = 20 * time.Second
 
+// patientLimits keep a pause of the machine from ending a dial.
+var patientLimits = Limits{DialTimeout: patience, HandshakeTimeout: patience}
+
 // eventually waits until a condition holds.
 func eventually(t testing.TB, what string, so func() bool) {
 	t.Helper()
@@ -212,7 +215,7 @@ func echo(_ Peer, c net.Conn) { _, _ = io.Copy(c, c) }
 func (r *fixture) config(node journal.NodeID, role Role) Config {
 	c := Config{
 		Identity: r.identity(node, role), Admitted: r.admitted, AddressOf: r.addressOf, Stream: echo, Now: r.clock,
-		Logger: slog.New(slog.NewTextHandler(r.log, nil)), Registerer: prometheus.NewRegistry(),
+		Logger: slog.New(slog.NewTextHandler(r.log, nil)), Registerer: prometheus.NewRegistry(), Limits: patientLimits,
 	}
 	if role == Coordinator {
 		c.Token, c.Enrol, c.Renew = r.token, r.enrol, r.renew

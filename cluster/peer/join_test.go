@@ -22,7 +22,7 @@ func (r *fixture) join(token Token) (*Identity, []Member, error) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
 	defer cancel()
-	return Join(ctx, JoinConfig{Token: token, Addr: "10.0.0.9:7443", Now: r.clock, Logger: slog.New(slog.NewTextHandler(r.log, nil))})
+	return Join(ctx, JoinConfig{Token: token, Addr: "10.0.0.9:7443", Now: r.clock, Limits: patientLimits, Logger: slog.New(slog.NewTextHandler(r.log, nil))})
 }
 
 func TestNodeJoinsWithAToken(t *testing.T) {
@@ -142,7 +142,7 @@ func TestTokenSecretIsSentOnlyToItsOwnCluster(t *testing.T) {
 		})
 		token.Addrs = []string{l.Addr().String()}
 		ctx, cancel := context.WithCancel(t.Context())
-		_, _, err := Join(ctx, JoinConfig{Token: token, Now: r.clock, Logger: slog.New(slog.NewTextHandler(&cancelling{cancel}, nil))})
+		_, _, err := Join(ctx, JoinConfig{Token: token, Now: r.clock, Limits: patientLimits, Logger: slog.New(slog.NewTextHandler(&cancelling{cancel}, nil))})
 		l.Close()
 		served.Wait()
 		if !errors.Is(err, want) {
@@ -214,7 +214,7 @@ func TestJoinStopsWaitingForASilentCoordinator(t *testing.T) {
 	two := r.listen(2, cfg)
 	defer close(mute)
 	token := r.newToken(TokenTerms{Addrs: []string{two.Addr().String(), one.Addr().String()}, Role: Worker})
-	limits := Limits{HandshakeTimeout: time.Second, ExchangeTimeout: 20 * time.Millisecond}
+	limits := Limits{DialTimeout: patience, HandshakeTimeout: time.Second, ExchangeTimeout: 20 * time.Millisecond}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	if _, _, err := Join(ctx, JoinConfig{Token: token, Now: r.clock, Limits: limits, Logger: slog.New(slog.NewTextHandler(r.log, nil))}); err != nil {
@@ -394,7 +394,7 @@ func TestNewNodeChecksItsCertificate(t *testing.T) {
 		grant = g
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
-		if id, _, err := Join(ctx, JoinConfig{Token: token, Now: r.clock, Logger: slog.New(slog.NewTextHandler(&cancelling{cancel}, nil))}); !errors.Is(err, want) {
+		if id, _, err := Join(ctx, JoinConfig{Token: token, Now: r.clock, Limits: patientLimits, Logger: slog.New(slog.NewTextHandler(&cancelling{cancel}, nil))}); !errors.Is(err, want) {
 			t.Fatalf("Join = %v, %v; want %v", id, err, want)
 		}
 	}

@@ -24,6 +24,8 @@ type KeyJoiner struct {
 	Ephemeral bool         // the worker's identity ends with its process
 	Logger    *slog.Logger // required
 	Network   Network      // nil: TCP
+
+	dialTimeout time.Duration // 0: the default; tests wait longer
 }
 
 // Join is like the function Join. The error is ErrKeyRefused only if all coordinators refuse the key, because their
@@ -98,7 +100,7 @@ func (j KeyJoiner) CheckMember(ctx context.Context, id *Identity) error {
 // ask returns the answer of a coordinator that has proved the key. A refusal is an error.
 func (j KeyJoiner) ask(ctx context.Context, addr string, req keyRequest) (*answer, error) {
 	at, limits := "the coordinator at "+addr, DefaultLimits()
-	dialing, cancel := context.WithTimeout(ctx, limits.DialTimeout)
+	dialing, cancel := context.WithTimeout(ctx, cmp.Or(j.dialTimeout, limits.DialTimeout))
 	defer cancel()
 	// The worker knows no authority yet. The proof authenticates the other side, and the request holds no secret.
 	s, err := connect(dialing, j.Network, addr, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{alpnKeyJoin}, InsecureSkipVerify: true})

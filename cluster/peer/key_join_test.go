@@ -26,7 +26,7 @@ func (r *fixture) keyPort(node journal.NodeID) *Port {
 }
 
 func keyJoiner(key byte, addrs ...string) KeyJoiner {
-	return KeyJoiner{Cluster: "main", Addrs: addrs, Key: sealer(key), Logger: slog.New(slog.DiscardHandler)}
+	return KeyJoiner{Cluster: "main", Addrs: addrs, Key: sealer(key), Logger: slog.New(slog.DiscardHandler), dialTimeout: patience}
 }
 
 // mockCoordinator has a coordinator's certificate but no key-encryption key. It returns its address.

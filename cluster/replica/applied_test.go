@@ -18,19 +18,21 @@ func TestNodesThatHaveTheSameEntriesHaveAppliedTheSameIndex(t *testing.T) {
 		},
 	} {
 		t.Run(what, func(t *testing.T) {
-			c := newThreeNodes(t)
-			leader := c.leader()
-			last(t, leader)
-			node := leader.cfg.Node%3 + 1
-			c.await("another node has the entry", func() bool { return c.nodes[node].raft.AppliedIndex() == leader.raft.AppliedIndex() })
-			same := func() bool { return c.nodes[node].Stats().AppliedIndex == leader.Stats().AppliedIndex }
-			c.await("it has applied the entry", same) // Raft counts an entry when it queues it for the state machine
-			if err := c.nodes[node].Snapshot(); err != nil {
-				t.Fatal(err)
-			}
-			c.stop(node)
-			c.open(node)
-			c.await("both have applied the same", same)
+			inVirtualTime(t, func(t *testing.T) {
+				c := newThreeNodes(t)
+				leader := c.leader()
+				last(t, leader)
+				node := leader.cfg.Node%3 + 1
+				c.await("another node has the entry", func() bool { return c.nodes[node].raft.AppliedIndex() == leader.raft.AppliedIndex() })
+				same := func() bool { return c.nodes[node].Stats().AppliedIndex == leader.Stats().AppliedIndex }
+				c.await("it has applied the entry", same) // Raft counts an entry when it queues it for the state machine
+				if err := c.nodes[node].Snapshot(); err != nil {
+					t.Fatal(err)
+				}
+				c.stop(node)
+				c.open(node)
+				c.await("both have applied the same", same)
+			})
 		})
 	}
 }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -73,7 +74,8 @@ func childProposes(r *Replica, n uint64) int {
 		next := r.Propose(encodeOrDie(customer(n), customer(n+1), create(n), cancel(n), create(n+1)))
 		if before != nil {
 			outcome, err := before.Wait()
-			if err != nil {
+			busy := errors.Is(err, ErrBusy) // as after a pause of the machine; the entry was not appended
+			if err != nil && !busy {
 				return complain(err)
 			}
 			for _, result := range outcome.Results {
@@ -81,7 +83,9 @@ func childProposes(r *Replica, n uint64) int {
 					return complain(fmt.Errorf("%s: %v", numbers, result.Verdict))
 				}
 			}
-			fmt.Println("ack", numbers)
+			if !busy {
+				fmt.Println("ack", numbers)
+			}
 		}
 		before, numbers = next, fmt.Sprint(n, " ", n+1)
 		n += 2

@@ -20,9 +20,8 @@ import (
 	"netbank/cluster/journal"
 )
 
-// quick has the timeouts for clusters in one process: elections take 0.2 to 0.4 s. With the race detector, everything
-// is several times slower, and a node that gets no processor time must not look like one that is gone.
-var quick = timing{heartbeat: patience * 200 * time.Millisecond, election: patience * 200 * time.Millisecond, lease: patience * 150 * time.Millisecond}
+// quick has the timeouts for clusters in one process: elections take 0.2 to 0.4 s.
+var quick = timing{heartbeat: 200 * time.Millisecond, election: 200 * time.Millisecond, lease: 150 * time.Millisecond}
 
 // inVirtualTime runs a test on a clock that stands still while the process is paused or waits for its disk.
 // On the real clock, either can end the leader's lease.
@@ -32,6 +31,9 @@ func inVirtualTime(t *testing.T, test func(t *testing.T)) {
 		test(t)
 	})
 }
+
+// entryLatency lets virtual time pass under load, and lets faults meet entries that are under way.
+const entryLatency = 3 * time.Millisecond
 
 // wire is a node's transport in memory, with faults that can be injected.
 type wire struct {
@@ -87,6 +89,9 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *
 	}
 	if ask := w.entries.Load(); ask != nil && len(args.Entries) > 0 {
 		(*ask)(id)
+	}
+	if len(args.Entries) > 0 {
+		time.Sleep(entryLatency)
 	}
 	err := w.InmemTransport.AppendEntries(id, target, args, resp)
 	if hold := w.answers.Load(); hold != nil && err == nil {

@@ -101,21 +101,23 @@ func TestFailStop_LeaderWithAHungDiskEndsAndAnotherIsElected(t *testing.T) {
 // No other node could lead instead of a single node.
 func TestFailStop_SingleNodeWaitsForASlowDisk(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	d := withDisks(t, c)
-	propose(t, c.leader().Replica, partner())
-	alone := c.leader()
-	d.fault[alone.cfg.Node].Store(&errHang)
-	waiting := alone.Propose(encode(t, customer(1)))
-	select {
-	case err := <-alone.log.fatal:
-		t.Fatalf("the node ended: %v", err)
-	case <-time.After(SilenceLeaderMax + time.Second):
-	}
-	close(d.hang)
-	if _, err := waiting.Wait(); err != nil {
-		t.Error(err)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		d := withDisks(t, c)
+		propose(t, c.leader().Replica, partner())
+		alone := c.leader()
+		d.fault[alone.cfg.Node].Store(&errHang)
+		waiting := alone.Propose(encode(t, customer(1)))
+		select {
+		case err := <-alone.log.fatal:
+			t.Fatalf("the node ended: %v", err)
+		case <-time.After(SilenceLeaderMax + time.Second):
+		}
+		close(d.hang)
+		if _, err := waiting.Wait(); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestFailStop_FollowerWithAFailedDiskEndsAndTheOthersContinue(t *testing.T) {

@@ -102,52 +102,54 @@ func (l crashingLog) SetUint64(key []byte, value uint64) error {
 // that one lacked entries that this node had acknowledged.
 func TestNothingAcknowledgedIsLost_HalfAVoteIsNone(t *testing.T) {
 	t.Parallel()
-	const always, whole = 1 << 30, 3 // a vote in a new term takes three writes
-	for written := range int64(whole + 1) {
-		c := newCluster(t, 3)
-		var left atomic.Int64
-		left.Store(always)
-		for node, s := range c.nodes {
-			if node == 3 {
-				s.seam.wrap = func(real diskLog) diskLog { return crashingLog{real, &left} }
+	inVirtualTime(t, func(t *testing.T) {
+		const always, whole = 1 << 30, 3 // a vote in a new term takes three writes
+		for written := range int64(whole + 1) {
+			c := newCluster(t, 3)
+			var left atomic.Int64
+			left.Store(always)
+			for node, s := range c.nodes {
+				if node == 3 {
+					s.seam.wrap = func(real diskLog) diskLog { return crashingLog{real, &left} }
+				}
+				c.open(node)
 			}
-			c.open(node)
-		}
-		propose(t, c.leader().Replica, partner())
-		c.same()
-		voter := c.nodes[3]
-		mine, term := voter.fenced.mine, voter.raft.CurrentTerm()
-		c.stop(1)
-		c.stop(2)
-		ask := func(candidate journal.NodeID, term, last uint64) bool {
-			_, transport := raft.NewInmemTransportWithTimeout("", patience*time.Second)
-			transport.Connect(voter.at, voter.wire.InmemTransport)
-			header := raft.RPCHeader{
-				ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(serverID(candidate)),
-				Addr: append(bytes.Clone(mine), addressOf(candidate)...),
+			propose(t, c.leader().Replica, partner())
+			c.same()
+			voter := c.nodes[3]
+			mine, term := voter.fenced.mine, voter.raft.CurrentTerm()
+			c.stop(1)
+			c.stop(2)
+			ask := func(candidate journal.NodeID, term, last uint64) bool {
+				_, transport := raft.NewInmemTransportWithTimeout("", time.Second)
+				transport.Connect(voter.at, voter.wire.InmemTransport)
+				header := raft.RPCHeader{
+					ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(serverID(candidate)),
+					Addr: append(bytes.Clone(mine), addressOf(candidate)...),
+				}
+				var answer raft.RequestVoteResponse
+				// It fails if the voter ends.
+				_ = transport.RequestVote(serverID(3), voter.at, &raft.RequestVoteRequest{
+					RPCHeader: header, Term: term, LastLogIndex: last, LastLogTerm: last, LeadershipTransfer: true,
+				}, &answer)
+				return answer.Granted
 			}
-			var answer raft.RequestVoteResponse
-			// It fails if the voter ends.
-			_ = transport.RequestVote(serverID(3), voter.at, &raft.RequestVoteRequest{
-				RPCHeader: header, Term: term, LastLogIndex: last, LastLogTerm: last, LeadershipTransfer: true,
-			}, &answer)
-			return answer.Granted
+			if !ask(1, term+1, always) {
+				t.Fatal("node 3 does not vote for node 1, whose log is complete")
+			}
+			left.Store(written)
+			if voted := ask(2, term+2, always); voted != (written == whole) {
+				t.Fatalf("after %d writes, node 3 has voted: %t", written, voted)
+			}
+			if written < whole {
+				wantError(t, voter.log.told(t), errDisk)
+			}
+			c.stop(3)
+			left.Store(always)
+			c.open(3)
+			if ask(1, term+2, 0) {
+				t.Errorf("after %d writes and a restart, node 3 votes for node 1, whose log is empty", written)
+			}
 		}
-		if !ask(1, term+1, always) {
-			t.Fatal("node 3 does not vote for node 1, whose log is complete")
-		}
-		left.Store(written)
-		if voted := ask(2, term+2, always); voted != (written == whole) {
-			t.Fatalf("after %d writes, node 3 has voted: %t", written, voted)
-		}
-		if written < whole {
-			wantError(t, voter.log.told(t), errDisk)
-		}
-		c.stop(3)
-		left.Store(always)
-		c.open(3)
-		if ask(1, term+2, 0) {
-			t.Errorf("after %d writes and a restart, node 3 votes for node 1, whose log is empty", written)
-		}
-	}
+	})
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"slices"
@@ -133,45 +134,57 @@ func (h *history) check(t *rapid.T, c *cluster) {
 	}
 }
 
+// inBubble is a test whose context and cleanups belong to one history's virtual time.
+type inBubble struct {
+	testing.TB
+	history *rapid.T
+}
+
+func (b inBubble) Context() context.Context { return b.history.Context() }
+func (b inBubble) Cleanup(f func())         { b.history.Cleanup(f) }
+
 // Random partitions, losses in one direction, crashes, restarts, snapshots and transfers, under load.
 func TestNothingAcknowledgedIsLost_InRandomHistoriesOfThreeNodes(t *testing.T) {
 	t.Parallel()
 	fewChecks(t, 6)
 	rapid.Check(t, func(rt *rapid.T) {
-		c := smallSegments(newCluster(t, 3))
-		for node := range c.nodes {
-			c.open(node)
-		}
-		propose(t, c.leader().Replica, partner())
-		h := &history{}
-		stop := make(chan struct{})
-		var load sync.WaitGroup
-		for range 2 {
-			load.Go(func() { h.load(c, stop) })
-		}
-		for range rapid.IntRange(3, 10).Draw(rt, "faults") {
-			c.fault(rt)
-		}
-		c.heal()
-		for node := range c.nodes {
-			if c.nodes[node].Replica == nil {
+		rapid.SyncTest(rt, func(rt *rapid.T) {
+			rt.Cleanup(func() { time.Sleep(time.Minute) }) // for messages that nobody waits for
+			c := smallSegments(newCluster(inBubble{t, rt}, 3))
+			for node := range c.nodes {
 				c.open(node)
 			}
-		}
-		c.leader()
-		close(stop)
-		load.Wait()
-		c.same()
-		h.check(rt, c)
-		rt.Logf("%d entries were acknowledged, %d certainly not appended, %d proposed", len(h.acks), len(h.never), h.next)
-		for node := range c.nodes {
-			c.stop(node)
-		}
+			propose(t, c.leader().Replica, partner())
+			h := &history{}
+			stop := make(chan struct{})
+			var load sync.WaitGroup
+			for range 2 {
+				load.Go(func() { h.load(c, stop) })
+			}
+			for range rapid.IntRange(3, 10).Draw(rt, "faults") {
+				c.fault(rt)
+			}
+			c.heal()
+			for node := range c.nodes {
+				if c.nodes[node].Replica == nil {
+					c.open(node)
+				}
+			}
+			c.leader()
+			close(stop)
+			load.Wait()
+			c.same()
+			h.check(rt, c)
+			rt.Logf("%d entries were acknowledged, %d certainly not appended, %d proposed", len(h.acks), len(h.never), h.next)
+			for node := range c.nodes {
+				c.stop(node)
+			}
+		})
 	})
 }
 
-// fewChecks sets the number of histories, unless the command line does. They run in real time, so a failing one is not
-// shrunk, because it would hardly fail again in the same way.
+// fewChecks sets the number of histories, unless the command line does. A failing one is not shrunk, because
+// its goroutines would hardly fail again in the same way.
 func fewChecks(t *testing.T, checks int) {
 	t.Helper()
 	values := map[string]string{"rapid.checks": strconv.Itoa(checks), "rapid.shrinktime": "0s"}

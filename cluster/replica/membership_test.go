@@ -363,37 +363,39 @@ func (c *cluster) proposeUntilTaken(stop <-chan struct{}, n uint64) error {
 // unknown fate.
 func TestRollingRestartLeavesNoEntryUnknown(t *testing.T) {
 	t.Parallel()
-	c := newThreeNodes(t)
-	stop := make(chan struct{})
-	var acknowledged, unknown []uint64
-	var load sync.WaitGroup
-	load.Go(func() { acknowledged, unknown = c.proposers(stop, 1) })
-	for node := range journal.NodeID(3) {
-		s := c.nodes[node+1]
-		leader := c.leader()
-		if leader == s {
-			if err := leader.TransferLeadership(t.Context(), 0); err != nil {
-				t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		c := newThreeNodes(t)
+		stop := make(chan struct{})
+		var acknowledged, unknown []uint64
+		var load sync.WaitGroup
+		load.Go(func() { acknowledged, unknown = c.proposers(stop, 1) })
+		for node := range journal.NodeID(3) {
+			s := c.nodes[node+1]
+			leader := c.leader()
+			if leader == s {
+				if err := leader.TransferLeadership(t.Context(), 0); err != nil {
+					t.Fatal(err)
+				}
+			}
+			c.stop(node + 1)
+			c.open(node + 1)
+			c.await("the node has caught up", func() bool {
+				leader := c.leader()
+				m := findMember(leader.Members(), node+1)
+				return leader.cfg.Node == node+1 || m.Matched > 0 && m.Matched+10 > leader.Stats().CommitIndex
+			})
+		}
+		close(stop)
+		load.Wait()
+		if len(unknown) > 0 {
+			t.Errorf("%d of %d entries are unknown: %v", len(unknown), len(acknowledged), unknown)
+		}
+		t.Logf("%d entries were acknowledged", len(acknowledged))
+		c.same()
+		for _, n := range acknowledged {
+			if !has(c.leader().Replica, n) {
+				t.Errorf("customer %d was acknowledged, but is lost", n)
 			}
 		}
-		c.stop(node + 1)
-		c.open(node + 1)
-		c.await("the node has caught up", func() bool {
-			leader := c.leader()
-			m := findMember(leader.Members(), node+1)
-			return leader.cfg.Node == node+1 || m.Matched > 0 && m.Matched+10 > leader.Stats().CommitIndex
-		})
-	}
-	close(stop)
-	load.Wait()
-	if len(unknown) > 0 {
-		t.Errorf("%d of %d entries are unknown: %v", len(unknown), len(acknowledged), unknown)
-	}
-	t.Logf("%d entries were acknowledged", len(acknowledged))
-	c.same()
-	for _, n := range acknowledged {
-		if !has(c.leader().Replica, n) {
-			t.Errorf("customer %d was acknowledged, but is lost", n)
-		}
-	}
+	})
 }

@@ -26,14 +26,16 @@ func sendNewest(r *Replica, bytes int64) error {
 
 func TestSnapshotRepair_ANodeJoinsALeaderWithADamagedSnapshot(t *testing.T) {
 	t.Parallel()
-	var n uint64
-	c := newBusyCluster(t, &n)
-	leader := c.leader()
-	_, dir := newestSnapshot(leader.Replica)
-	spoil(t, filepath.Join(dir, liveName))
-	c.join(4)
-	c.same()
-	c.await("the damage is forgotten", func() bool { return leader.Stats().SnapshotDamage == nil })
+	inVirtualTime(t, func(t *testing.T) {
+		var n uint64
+		c := newBusyCluster(t, &n)
+		leader := c.leader()
+		_, dir := newestSnapshot(leader.Replica)
+		spoil(t, filepath.Join(dir, liveName))
+		c.join(4)
+		c.same()
+		c.await("the damage is forgotten", func() bool { return leader.Stats().SnapshotDamage == nil })
+	})
 }
 
 // idleAfterSnapshot returns a node that has applied nothing since its newest snapshot, and that snapshot's directory.

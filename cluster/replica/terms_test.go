@@ -16,64 +16,66 @@ import (
 // increase, and a signal after every change.
 func TestTerms_HaveAtMostOneLeaderHoweverQuicklyItChanges(t *testing.T) {
 	t.Parallel()
-	c := newThreeNodes(t)
-	c.same()
-	stop := make(chan struct{})
-	var mu sync.Mutex
-	leaders := make(map[uint64]journal.NodeID)
-	var watch sync.WaitGroup
-	for node, s := range c.nodes {
-		r := s.Replica
-		watch.Go(func() {
-			var before uint64
-			for {
-				term, leading := r.Leadership()
-				if term < before {
-					t.Errorf("node %d: term %d was reported after term %d", node, term, before)
-				}
-				before = term
-				if leading {
-					mu.Lock()
-					if other := leaders[term]; other != 0 && other != node {
-						t.Errorf("nodes %d and %d both lead in term %d", other, node, term)
+	inVirtualTime(t, func(t *testing.T) {
+		c := newThreeNodes(t)
+		c.same()
+		stop := make(chan struct{})
+		var mu sync.Mutex
+		leaders := make(map[uint64]journal.NodeID)
+		var watch sync.WaitGroup
+		for node, s := range c.nodes {
+			r := s.Replica
+			watch.Go(func() {
+				var before uint64
+				for {
+					term, leading := r.Leadership()
+					if term < before {
+						t.Errorf("node %d: term %d was reported after term %d", node, term, before)
 					}
-					leaders[term] = node
-					mu.Unlock()
+					before = term
+					if leading {
+						mu.Lock()
+						if other := leaders[term]; other != 0 && other != node {
+							t.Errorf("nodes %d and %d both lead in term %d", other, node, term)
+						}
+						leaders[term] = node
+						mu.Unlock()
+					}
+					select {
+					case <-stop:
+						return
+					default:
+						time.Sleep(100 * time.Microsecond)
+					}
 				}
-				select {
-				case <-stop:
-					return
-				default:
-					time.Sleep(100 * time.Microsecond)
-				}
+			})
+		}
+		for range 6 {
+			leader := c.leader()
+			if err := leader.TransferLeadership(t.Context(), 0); err != nil {
+				t.Fatal(err)
 			}
-		})
-	}
-	for range 6 {
-		leader := c.leader()
-		if err := leader.TransferLeadership(t.Context(), 0); err != nil {
-			t.Fatal(err)
+			// The node is cut off at the moment when it is elected, and learns that it has lost the leadership again.
+			next := c.leader()
+			c.part(next.cfg.Node)
+			c.await("the node no longer leads", func() bool {
+				_, leading := next.Leadership()
+				return !leading
+			})
+			if _, err := next.Barrier(time.Second); !errors.Is(err, ErrNotLeader) {
+				t.Errorf("a barrier on a node that is cut off: %v", err)
+			}
+			c.heal()
+			select {
+			case <-next.LeadershipChanged():
+			case <-time.After(10 * time.Second):
+				t.Error("no signal after a change of leadership")
+			}
 		}
-		// The node is cut off at the moment when it is elected, and learns that it has lost the leadership again.
-		next := c.leader()
-		c.part(next.cfg.Node)
-		c.await("the node no longer leads", func() bool {
-			_, leading := next.Leadership()
-			return !leading
-		})
-		if _, err := next.Barrier(time.Second); !errors.Is(err, ErrNotLeader) {
-			t.Errorf("a barrier on a node that is cut off: %v", err)
-		}
-		c.heal()
-		select {
-		case <-next.LeadershipChanged():
-		case <-time.After(10 * time.Second):
-			t.Error("no signal after a change of leadership")
-		}
-	}
-	close(stop)
-	watch.Wait()
-	c.same()
+		close(stop)
+		watch.Wait()
+		c.same()
+	})
 }
 
 func TestNextLeaderHasAllAcknowledgedEntriesAfterItsBarrier(t *testing.T) {

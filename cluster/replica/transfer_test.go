@@ -73,57 +73,61 @@ func (s *stuck) transfer(ctx context.Context) <-chan error {
 // proposer gets ErrUnknown. So a transfer waits for such entries.
 func TestTransferLeavesNoEntryUnknown(t *testing.T) {
 	t.Parallel()
-	s := newStuck(t)
-	over := s.transfer(t.Context())
-	// New proposals are refused at once, and this is certain.
-	_, err := s.leader.Propose(encode(t, customer(2))).Wait()
-	wantError(t, err, ErrNotLeader, "handing the leadership over")
-	if errors.Is(err, ErrUnknown) {
-		t.Error("the refusal leaves open whether the entry was appended")
-	}
-	if term, leading := s.leader.Leadership(); !leading || term != s.term {
-		t.Error("the leadership moved while an entry was unfinished")
-	}
-	s.release()
-	if _, err := s.entry.Wait(); err != nil {
-		t.Errorf("the unfinished entry: %v", err)
-	}
-	if err := <-over; err != nil {
-		t.Fatal("transfer:", err)
-	}
-	if node, term := s.leader.Leader(); node != s.target.cfg.Node || term <= s.term {
-		t.Errorf("node %d leads in term %d", node, term)
-	}
-	s.acknowledge(3)
-	s.same()
-	for _, r := range s.others(nil) {
-		for customer, want := range map[uint64]bool{1: true, 2: false, 3: true} {
-			if has(r.Replica, customer) != want {
-				t.Errorf("node %d has customer %d: %t", r.cfg.Node, customer, !want)
+	inVirtualTime(t, func(t *testing.T) {
+		s := newStuck(t)
+		over := s.transfer(t.Context())
+		// New proposals are refused at once, and this is certain.
+		_, err := s.leader.Propose(encode(t, customer(2))).Wait()
+		wantError(t, err, ErrNotLeader, "handing the leadership over")
+		if errors.Is(err, ErrUnknown) {
+			t.Error("the refusal leaves open whether the entry was appended")
+		}
+		if term, leading := s.leader.Leadership(); !leading || term != s.term {
+			t.Error("the leadership moved while an entry was unfinished")
+		}
+		s.release()
+		if _, err := s.entry.Wait(); err != nil {
+			t.Errorf("the unfinished entry: %v", err)
+		}
+		if err := <-over; err != nil {
+			t.Fatal("transfer:", err)
+		}
+		if node, term := s.leader.Leader(); node != s.target.cfg.Node || term <= s.term {
+			t.Errorf("node %d leads in term %d", node, term)
+		}
+		s.acknowledge(3)
+		s.same()
+		for _, r := range s.others(nil) {
+			for customer, want := range map[uint64]bool{1: true, 2: false, 3: true} {
+				if has(r.Replica, customer) != want {
+					t.Errorf("node %d has customer %d: %t", r.cfg.Node, customer, !want)
+				}
 			}
 		}
-	}
+	})
 }
 
 // If a transfer cannot wait any longer, nothing changes: the leadership stays, and entries are accepted again.
 func TestFailedTransferChangesNothing(t *testing.T) {
 	t.Parallel()
-	s := newStuck(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	over := s.transfer(ctx)
-	cancel()
-	wantError(t, <-over, ErrBusy, "1 entries are still under way", "stays here")
-	next := s.leader.Propose(encode(t, customer(2)))
-	s.release()
-	for n, f := range map[int]Future{1: s.entry, 2: next} {
-		if _, err := f.Wait(); err != nil {
-			t.Errorf("customer %d: %v", n, err)
+	inVirtualTime(t, func(t *testing.T) {
+		s := newStuck(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		over := s.transfer(ctx)
+		cancel()
+		wantError(t, <-over, ErrBusy, "1 entries are still under way", "stays here")
+		next := s.leader.Propose(encode(t, customer(2)))
+		s.release()
+		for n, f := range map[int]Future{1: s.entry, 2: next} {
+			if _, err := f.Wait(); err != nil {
+				t.Errorf("customer %d: %v", n, err)
+			}
 		}
-	}
-	if term, leading := s.leader.Leadership(); !leading || term != s.term {
-		t.Error("the leadership moved although the transfer had failed")
-	}
-	if err := s.leader.TransferLeadership(t.Context(), s.target.cfg.Node); err != nil {
-		t.Error("the second transfer:", err)
-	}
+		if term, leading := s.leader.Leadership(); !leading || term != s.term {
+			t.Error("the leadership moved although the transfer had failed")
+		}
+		if err := s.leader.TransferLeadership(t.Context(), s.target.cfg.Node); err != nil {
+			t.Error("the second transfer:", err)
+		}
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
@@ -229,7 +230,11 @@ func TestIdentityAndWelcome_SurviveTheHandshake(t *testing.T) {
 		fill(r, reflect.ValueOf(&who).Elem())
 		fill(r, reflect.ValueOf(&want).Elem())
 		who.Node, who.Incarnation, want.Term = 2, max(who.Incarnation, 1), max(want.Term, 1)
-		_, got, err := shake(t, who.Cluster, who, func(l *Link) { l.Welcome(want) }) // it compares the identity
+		var got Welcomed
+		var err error
+		synctest.Test(t, func(t *testing.T) {
+			_, got, err = shake(t, who.Cluster, who, func(l *Link) { l.Welcome(want) }) // it compares the identity
+		})
 		if err != nil || !reflect.DeepEqual(got, want) {
 			r.Fatalf("got %+v, want %+v: %v", got, want, err)
 		}

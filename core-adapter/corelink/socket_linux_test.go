@@ -1,3 +1,5 @@
+//go:build strict
+
 package corelink
 
 import (

@@ -33,12 +33,16 @@ func (g *probe[T]) call(f func() T) (value T, since time.Time, ok bool) {
 		}()
 	}
 	g.lock.Unlock()
-	limit := time.NewTimer(GlanceTimeout)
-	defer limit.Stop()
-	select {
-	case <-a.done:
-		return a.value, a.since, true
-	case <-limit.C:
-		return value, a.since, false
+	// A ticker drops the ticks of a pause of the whole process, so such a pause does not look as if f hung.
+	const ticks = 4
+	ticker := time.NewTicker(GlanceTimeout / ticks)
+	defer ticker.Stop()
+	for range ticks {
+		select {
+		case <-a.done:
+			return a.value, a.since, true
+		case <-ticker.C:
+		}
 	}
+	return value, a.since, false
 }

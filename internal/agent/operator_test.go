@@ -38,23 +38,23 @@ func TestOperatorPortAnswersWithoutALeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	logger := slog.New(slog.NewTextHandler(io.Discard, nil))
+	connection := config.CoreConnection{CoreAddr: "127.0.0.1:1", CoreAcquirer: "1", CoreTerminal: "T", CoreAcceptor: "A"}
+	link, err := connection.Connect(config.ConnectOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
 	_, transport := raft.NewInmemTransport("one")
 	node, err := cluster.Open(cluster.Config{
 		Replica: replica.Config{
 			Dir: filepath.Join(dir, "journal"), Node: 1, Logger: logger, Cluster: "test", Beginning: replica.Founding, Transport: transport,
 			Founders: []replica.Founder{{Node: 1, Address: "one"}, {Node: 2, Address: "two"}, {Node: 3, Address: "three"}},
 		},
-		Core: core{}, Gate: gate.Config{Limit: 8, Ceiling: 8}, Logger: logger, ClusterID: "test",
+		Core: core{link}, Gate: gate.Config{Limit: 8, Ceiling: 8}, Logger: logger, ClusterID: "test",
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	connection := config.CoreConnection{CoreAddr: "127.0.0.1:1", CoreAcquirer: "1", CoreTerminal: "T", CoreAcceptor: "A"}
-	link, err := connection.Connect(config.ConnectOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

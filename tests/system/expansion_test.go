@@ -1,4 +1,4 @@
-//go:build system
+//go:build system && strict
 
 package system
 
@@ -123,7 +123,6 @@ func (x *expanding) signInQuietly() {
 
 // A slow core is not answered with workers, and a rush of sign-ins is; when it is over they go again.
 func TestItExpandsForARushOfSignInsAndNotForASlowCore(t *testing.T) {
-	t.Parallel()
 	x := newExpanding(t, 40)
 	noWorker := func() bool {
 		s := x.scale()

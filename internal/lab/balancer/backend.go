@@ -169,7 +169,7 @@ func (b *Balancer) enter(k *backend, s State, why string) {
 func (b *Balancer) watch(ctx context.Context, k *backend) {
 	transport := &http.Transport{MaxIdleConnsPerHost: 1, DisableCompression: true, TLSClientConfig: b.config.CheckTLS}
 	defer transport.CloseIdleConnections()
-	client := &http.Client{Transport: transport, Timeout: checkTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	client := &http.Client{Transport: transport, Timeout: b.config.checkWait, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	tick := time.NewTicker(b.config.CheckEvery)
 	defer tick.Stop()
 	for {

@@ -263,7 +263,7 @@ var errNobody = errors.New("balancer: no backend took the connection in time")
 func (b *Balancer) connect(f *front) (*backend, *net.TCPConn, string, error) {
 	limit := time.NewTimer(b.config.hold)
 	defer limit.Stop()
-	dialer := net.Dialer{Timeout: connectTimeout}
+	dialer := net.Dialer{Timeout: b.config.connectWait}
 	var tried []*backend
 	for {
 		k, leader, changed := b.take(f, tried)

@@ -100,7 +100,8 @@ type Config struct {
 	CheckTLS       *tls.Config   // for readiness URLs with https
 	Logger         *slog.Logger
 
-	silent, hold time.Duration // 0: silentLimit, holdLimit; tests wait less long
+	silent, hold           time.Duration // 0: silentLimit, holdLimit; tests wait less long
+	checkWait, connectWait time.Duration // 0: checkTimeout, connectTimeout; tests wait longer
 }
 
 // Errors of a configuration.
@@ -120,6 +121,8 @@ func (c *Config) check() error {
 	c.ConnectionsMax = cmp.Or(c.ConnectionsMax, DefaultConnectionsMax)
 	c.CheckEvery, c.SlowStart = cmp.Or(c.CheckEvery, DefaultCheckEvery), cmp.Or(c.SlowStart, DefaultSlowStart)
 	c.silent, c.hold = cmp.Or(c.silent, silentLimit), cmp.Or(c.hold, holdLimit)
+	c.checkWait = cmp.Or(c.checkWait, checkTimeout)
+	c.connectWait = cmp.Or(c.connectWait, connectTimeout)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}

@@ -120,7 +120,8 @@ func (n *node) backend() Backend {
 // start runs a balancer with one front, called main.
 func start(t testing.TB, change func(*Config), nodes ...*node) *Balancer {
 	t.Helper()
-	c := Config{Fronts: []Front{{Name: "main", Addr: "127.0.0.1:0"}}, CheckEvery: 5 * time.Millisecond}
+	c := Config{Fronts: []Front{{Name: "main", Addr: "127.0.0.1:0"}}, CheckEvery: 5 * time.Millisecond, checkWait: patience, connectWait: patience}
+	c.SlowStart = time.Nanosecond // or a pause between two first checks would give the backends different weights
 	if change != nil {
 		change(&c)
 	}
