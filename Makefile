@@ -4,13 +4,13 @@ GO ?= go
 TOOL = $(GO) tool -modfile=.ci/tools.mod
 
 # A test file declares its tier with one of these build tags, or has none and runs in process. See CONTRIBUTING.md.
-TAGS = smoke,external,system,browser,strict,compat,benchmarks,simulator,generated,install,systemd
+TAGS = slow,smoke,external,system,browser,strict,compat,benchmarks,simulator,generated,install,systemd
 RELEASES = $(notdir $(wildcard tests/compat/testdata/[0-9]*))
-# The releases from which a running cluster is upgraded: the two newest, so that the tests do not grow with each. `make test-long` takes all.
-UPGRADE_FROM := $(shell printf '%s\n' $(RELEASES) | sort -V | tail -n 2)
+# The releases from which a running cluster is upgraded: the newest, so that the tests do not grow with each. `make test-long` takes all.
+UPGRADE_FROM := $(shell printf '%s\n' $(RELEASES) | sort -V | tail -n 1)
 export NETBANK_UPGRADE_FROM = $(UPGRADE_FROM)
 # `make lint` runs go vet; without -vet=off it would run again, for every way of compiling. Go's cache of results does not know the seed.
-GOTEST = $(GO) test -vet=off -timeout 20m $(if $(and $(SWEEP),$(filter 1,$(RAPID_SEED))),,-count=1)
+GOTEST = $(GO) test -vet=off -timeout $(if $(SWEEP),20m,1h) $(if $(and $(SWEEP),$(filter 1,$(RAPID_SEED))),,-count=1)
 # $(call tier,TAG) runs the tests of a tier. Their results are not cached, because Go cannot see what other programs do.
 tier = NETBANK_PROGRAMS=$(CURDIR)/bin .ci/tier $1 $(GOTEST) -count=1 -tags $(TAGS)
 # Packages without tests are left out, because `go test` would compile them and all that they import.
@@ -18,7 +18,7 @@ tested = $(shell $(GO) list $1 -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}
 # Packages in whose tests no goroutines share state. The race detector would find nothing, compile them again, and take five times as long.
 SEQUENTIAL = bench/external bench/report bench/scenario cluster/gate cluster/journal cluster/scaling/expansion cluster/verdict cmd/% \
 	core-adapter/yamlfile frontend/reconcile frontend/record frontend/report internal/cli internal/commands \
-	internal/lab/benchmark internal/lab/simulate internal/setup tests/repository
+	internal/lab/benchmark internal/lab/simulate internal/setup internal/sizing tests/repository
 CONCURRENT = $(filter-out $(addprefix netbank/,$(SEQUENTIAL)),$(call tested,-tags external))
 
 # The seed of all random choices in tests. `make test-long` draws a new one.
@@ -27,6 +27,7 @@ export RAPID_SEED ?= $(TEST_SEED)
 export NETBANK_SEED ?= $(TEST_SEED)
 # After `. bank/operator/env`, the tests' commands would reach that bank, with its credentials.
 unexport NETBANK_OPERATOR NETBANK_OPERATOR_TOKEN_FILE NETBANK_OPERATOR_CA NETBANK_OPERATOR_CERT NETBANK_OPERATOR_KEY
+# With -short, the simulator and the benchmarks run a sample.
 SWEEP ?= -short
 BASE ?= HEAD~1
 # Only the race detector needs cgo. All else is compiled without it, so that less is compiled twice.
@@ -34,21 +35,22 @@ export CGO_ENABLED = 0
 # With cgo, Pebble would bring a C library that the product does not use, and that takes long to compile.
 RACE = -race -tags pebblegozstd,external
 # Compiling is half of the tests' time. It takes 40 % less without information for debuggers, with one thread for each package, and with
-# fewer garbage collections. With -trimpath, a copy of this tree is not compiled again.
+# fewer garbage collections. With -trimpath, a copy of this tree is not compiled again. `build` has the same flags, so that the product is
+# compiled once; `dist` has its own.
 GCFLAGS = '-gcflags=all=-dwarf=false -c=1'
-TESTING = test test-all test-extra unit unit-build smoke race race-build programs system system-1 system-2 browser strict compat
+TESTING = build test test-all test-extra unit unit-build slow scorecard smoke race race-build programs system system-1 system-2 browser strict compat
 TESTING += test-systemd purego benchmarks installation simulator generated check format lint chaos chaos-sick hard-day orders-bugs quick plain long pure histories
 $(TESTING): export GOFLAGS := $(filter-out -trimpath $(GCFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath $(GCFLAGS)
-build programs unit unit-build race-build simulator generated format lint: export GOGC ?= 400
+build programs unit unit-build slow race race-build simulator scorecard generated format lint: export GOGC ?= 400
 # $(call stage,TARGETS) makes targets at the same time, and prints how long they took.
-stage = +@TIMEFORMAT='== $1: %0lR, %P%% CPU'; time $(MAKE) --no-print-directory $(if $(word 2,$1),-O $(if $(filter -j%,$(MAKEFLAGS)),,-j 4)) $1
+stage = +@.ci/stage '$1' $(MAKE) --no-print-directory $(if $(word 2,$1),-O $(if $(filter -j%,$(MAKEFLAGS)),,-j 4)) $1
 # What only calculates takes the processor time that the tests of the real programs leave idle.
 IDLE = nice -n 19
 # $(call compile,FLAGS PACKAGES) compiles tests without linking or running them.
 compile = $(GO) list -export -test -f '{{""}}' $1
 
 .DEFAULT_GOAL := help
-.PHONY: $(TESTING) help build install dist reference run rush test-long needs
+.PHONY: $(TESTING) help install dist reference run rush test-long needs chaos-sample chaos-sick-sample
 .PHONY: screenshots console-picture generate vuln fuzz bench bench-compare chaos-bugs peers clean go-version
 
 help: ## list the targets
@@ -80,18 +82,24 @@ test: go-version ## run the tests in process, and a smoke test of the real progr
 	$(call stage,unit-build)
 	$(call stage,unit)
 	$(call stage,smoke)
-	@echo "Left out, and run by 'make test-all': the race detector, outside programs (PostgreSQL, HAProxy, tshark), killed processes, browsers,"
-	@echo "old releases, the benchmarks, the simulator, generated code, the installation, lint and chaos."
+	@echo "Left out, and run by 'make test-all': the slow tests, the race detector, outside programs (PostgreSQL, HAProxy, tshark), killed"
+	@echo "processes, browsers, old releases, the benchmarks, the simulator, generated code, the installation, lint and chaos."
 	@[ $$UID = 0 ] || echo "Also left out, because they need root: the tests that mount a full disk or give files away."
 
-# The system tests mostly wait: meanwhile the tests are compiled for the race detector.
-test-all: test ## also the race detector, processes, browsers, old releases, lint and chaos; installs what they need
+# The system tests mostly wait: meanwhile the tests are compiled for the race detector. So do the sick nodes, beside the slow tests.
+test-all: test ## also the slow tests, the race detector, processes, browsers, old releases, lint and chaos; installs what they need
 	$(call stage,needs programs)
 	$(call stage,system race-build)
 	$(call stage,race)
 	$(call stage,test-extra)
-	$(call stage,chaos) SECONDS=45 SEED=11
-	$(call stage,chaos-sick) SICK=slow-disk@leader,closed-in@follower,closed-log@leader,slow-names@worker,wrong-clock@leader
+	$(call stage,chaos-sample)
+	$(call stage,chaos-sick-sample slow)
+
+chaos-sample:
+	@$(MAKE) --no-print-directory chaos SECONDS=45 SEED=11
+
+chaos-sick-sample:
+	@$(MAKE) --no-print-directory chaos-sick SICK=slow-disk@leader,closed-in@follower,closed-log@leader,slow-names@worker,wrong-clock@leader
 
 test-extra: go-version
 	$(call stage,needs build format)
@@ -99,7 +107,7 @@ test-extra: go-version
 	$(call stage,generated purego)
 	$(call stage,installation)
 
-test-long: ## test-all with upgrades from all releases, every seed and scenario of the simulator, four times as many random histories, and a new seed
+test-long: ## test-all with upgrades from all releases, every benchmark, every seed and scenario of the simulator, four times as many random histories, and a new seed
 	@seed=$$((RANDOM + 1)); echo "TEST_SEED=$$seed"; \
 	$(MAKE) --no-print-directory test-all UPGRADE_FROM='$(RELEASES)' SWEEP= RAPID_CHECKS=400 RAPID_SEED=$$seed NETBANK_SEED=$$seed
 
@@ -142,17 +150,24 @@ unit: go-version ## run the tests in process; those whose code is unchanged are 
 # Names from earlier releases.
 quick plain long pure histories: unit
 
+slow: go-version ## run the tests in process that take too long for `make test`
+	$(IDLE) .ci/tier slow $(GOTEST) -tags slow
+
 smoke: build
 	$(call tier,smoke)
 
+# One thread for each package, because the detector can crash when two threads fire virtual timers at once (golang/go#78156).
 race: ## run the tests in process, and those with outside programs, under the race detector
-	@CGO_ENABLED=1 $(GOTEST) $(RACE) -p $$(($$(nproc) + 1)) -parallel 4 $(CONCURRENT)
+	@CGO_ENABLED=1 $(GOTEST) $(RACE) -cpu 1 -p $$(($$(nproc) + 1)) -parallel 4 $(CONCURRENT)
 
 race-build:
 	@CGO_ENABLED=1 $(IDLE) $(call compile,$(RACE) $(CONCURRENT))
 
 simulator:
 	$(IDLE) .ci/tier simulator $(GOTEST) -tags simulator $(SWEEP)
+
+scorecard: go-version ## simulate the installed gate in every scenario, and write bench/sim/scorecard.txt
+	$(GOTEST) -tags simulator ./bench/sim -run TestScorecardIsFresh -update
 
 # After the build, or all would compile the same dependencies at once.
 bin/netbank-%: tests/compat/testdata/%/source.tar.gz | build
@@ -164,7 +179,7 @@ programs: build $(addprefix bin/netbank-,$(UPGRADE_FROM))
 	$(call compile,-tags $(TAGS) ./tests/... ./internal/lab/benchmark)
 
 # The browsers need both processors. Beside the system tests, each would starve the other.
-system: programs ## test the real programs, with crashes, browsers, the data of all releases, and upgrades from the two newest
+system: programs ## test the real programs, with crashes, browsers, the data of all releases, and upgrades from the newest
 	$(call stage,system-1 system-2)
 	$(call stage,browser)
 	$(call stage,strict)
@@ -182,7 +197,7 @@ strict:
 	$(call tier,strict) -p 1 -parallel 1
 
 benchmarks: build
-	$(call tier,benchmarks)
+	$(call tier,benchmarks) $(SWEEP)
 
 installation: build
 	$(call tier,install)

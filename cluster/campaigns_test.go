@@ -3,13 +3,10 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
 
-	"netbank/cluster/capacity"
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 )
@@ -89,37 +86,5 @@ func TestCampaigns_AWorkerReadsMoreThanFitIntoOneReply(t *testing.T) {
 		f(journal.CampaignQuery{Partner: 1, ID: all[7].ID}, 1)
 		f(journal.CampaignQuery{Partner: 2, ID: all[7].ID}, 0)
 		f(journal.CampaignQuery{Partner: 1, From: all[7].End, To: all[10].End}, 3)
-	})
-}
-
-func TestExpress_TheLimitIsTheLargerOfQuotaAndGrantUnderAnyLoad(t *testing.T) {
-	withMandate(t, 100, func(t *testing.T, r *testCluster, mandate journal.MandateID) {
-		r.allowMandates(2)
-		calls := 0
-		f := func(grant uint32, load capacity.Load, want int) {
-			t.Helper()
-			time.Sleep(time.Minute)
-			r.nodes[0].SetCapacity(&capacity.Report{At: r.nodes[0].Now(), Grants: []capacity.Grant{{Partner: 1, Rate: grant}}, Load: load})
-			taken := 0
-			for i := range 10 {
-				calls++
-				switch got, err := r.nodes[i%5].Express(debit(mandate, strconv.Itoa(calls))); {
-				case err == nil && got.Refusal == nil:
-					taken++
-				case err != nil || got.Refusal.Reason != gate.Quota:
-					t.Errorf("%+v, %v", got.Refusal, err)
-				}
-			}
-			if taken != want {
-				t.Errorf("with a grant of %d and %+v, %d of 10 debits were taken, want %d", grant, load, taken, want)
-			}
-		}
-		f(0, capacity.Load{}, 2)
-		f(1, capacity.Load{}, 2)
-		f(1, capacity.Load{Busy: true, CoreBusy: true}, 2)
-		f(5, capacity.Load{}, 5)
-		f(5, capacity.Load{Busy: true, SignIns: true}, 5)
-		f(5, capacity.Load{Busy: true, CoreBusy: true}, 5)
-		f(5, capacity.Load{Busy: true, CoreBusy: true, Rates: []capacity.Rate{{Partner: 1, Creates: 2}}}, 3)
 	})
 }

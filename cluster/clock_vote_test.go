@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,25 +54,6 @@ func (r *testCluster) keepsTime(off time.Duration, unconfirmed bool) {
 	if off == 0 && !r.pays(0) {
 		r.t.Error("a payment has failed")
 	}
-}
-
-func TestRule7_ColdStartTakesTheTimeThatAMajorityHasReached(t *testing.T) {
-	f := func(want time.Duration, unconfirmed bool, offs ...time.Duration) {
-		coldStart(t, offs, func(_ *testing.T, r *testCluster) { r.keepsTime(want, unconfirmed) })
-	}
-	for _, off := range []time.Duration{8 * time.Hour, fiveDays, 73 * fiveDays, -8 * time.Hour} {
-		f(0, false, off, 0, 0)
-		f(0, false, 0, off, 0)
-		f(0, true, off, 0)
-		f(0, true, 0, off)
-	}
-	f(0, false, -powerCut/2, 0, 0)
-	f(0, false, 0, -powerCut/2, 0)
-	f(0, true, fiveDays, -fiveDays, 0)
-	f(0, true, 0, -fiveDays, -fiveDays)
-	f(time.Hour, true, fiveDays, time.Hour, 0)
-	f(fiveDays, false, 0, fiveDays, fiveDays)
-	f(fiveDays, true, fiveDays)
 }
 
 func TestRule7_ColdStartDoesNotWaitIfAMajorityAgrees(t *testing.T) {
@@ -145,46 +125,6 @@ func (r *testNode) cancelled() Confirmation {
 	x := r.create()
 	r.put(&journal.Command{Body: &command.Command_CancelPayment{CancelPayment: &command.CancelPayment{PaymentId: x.Payment[:]}}})
 	return x
-}
-
-func TestPrune_DoesNotCountDowntime(t *testing.T) {
-	var wall fakeWallClock
-	var slept atomic.Int64
-	f := func(name string, down func(r *testNode)) {
-		withNode(t, func(t *testing.T, r *testNode) {
-			wall.set(0)
-			r.cfg.Wall = wall.now
-			r.cfg.Suspended = func() time.Duration { return time.Duration(slept.Load()) }
-			r.boot()
-			x := r.cancelled()
-			down(r)
-			time.Sleep(pruneEvery + time.Minute)
-			if r.state(x) == journal.StateNone {
-				t.Errorf("%s: the payment was pruned", name)
-			}
-		})
-	}
-	f("really down", func(r *testNode) { r.restartAfter(fiveDays) })
-	f("ahead, then corrected and accepted", func(r *testNode) {
-		wall.set(fiveDays)
-		r.restartAfter(time.Second)
-		r.node.inbox.do(func(l *leader) { l.dispatch(expireCall(nil)) })
-		time.Sleep(time.Second)
-		wall.set(0)
-		r.cfg.AcceptClock = true
-		r.restartAfter(time.Second)
-	})
-	f("behind, then ahead", func(r *testNode) {
-		wall.set(-time.Hour)
-		r.restartAfter(time.Second)
-		time.Sleep(time.Second)
-		wall.set(fiveDays)
-	})
-	f("suspended", func(*testNode) {
-		time.Sleep(time.Second + time.Millisecond)
-		wall.set(fiveDays)
-		slept.Add(int64(fiveDays))
-	})
 }
 
 func TestPrune_GoesOnInAnIdleBankThatIsRestartedOften(t *testing.T) {

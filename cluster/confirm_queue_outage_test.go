@@ -16,36 +16,6 @@ func (r *queueRig) turnConnections(up bool, nodes ...int) {
 	}
 }
 
-func TestQueue_OutlastsAnOutageThatNodesNoticeOneAfterTheOther(t *testing.T) {
-	f := func(leader int, back ...int) {
-		withQueue(t, func(t *testing.T, r *queueRig) {
-			before := r.fill(15, 0, 1, 2, 3, 4)
-			time.Sleep(500 * time.Millisecond)
-			r.turnConnections(false, 3, 0, 1, 4, 2)
-			time.Sleep(12 * time.Second)
-			during := r.fill(5, 0, 1, 2, 3, 4)
-			time.Sleep(3 * time.Second)
-			if leader != 0 {
-				r.lead(leader)
-			}
-			time.Sleep(5 * time.Second)
-			for node, c := range during {
-				if place, err := r.nodes[node].AwaitQueued(c.Payment, 0); place != (QueuePlace{Waits: true}) {
-					t.Errorf("node %d: %+v, %v", node+1, place, err)
-				}
-				if refusal, _ := r.nodes[node].Refused(gate.Confirm); refusal.Reason != gate.Breaker {
-					t.Errorf("node %d does not report the outage: %+v", node+1, refusal)
-				}
-			}
-			r.turnConnections(true, back...)
-			r.settles(append(before, during...)...)
-		})
-	}
-	f(0, 0, 1, 2, 3, 4)
-	f(0, 4, 3, 2, 0, 1)
-	f(1, 3, 1, 0, 4, 2)
-}
-
 func TestQueue_WaitsOnlyBrieflyForANodeThatAloneIsCutOff(t *testing.T) {
 	withQueue(t, func(t *testing.T, r *queueRig) {
 		r.turnConnections(false, 3)

@@ -468,17 +468,19 @@ func runClusterHistory(t *testing.T, steps []step, limit int, workers bool) (wro
 
 // Whatever happens to three nodes and the streams between them, in whatever order, the invariants hold after everything
 // is repaired.
-func TestInvariants_HoldInRandomHistoriesOfThreeNodes(t *testing.T) { checkClusterHistories(t, 0) }
+func TestInvariants_HoldInRandomHistoriesOfThreeNodes(t *testing.T) {
+	checkClusterHistories(t, 0, clusterHistories)
+}
 
 // The same with two more nodes that have no journal and look everything up at the others.
 func TestInvariants_HoldInRandomHistoriesOfThreeNodesAndTwoWorkers(t *testing.T) {
-	checkClusterHistories(t, 2)
+	checkClusterHistories(t, 2, clusterHistories)
 }
 
-func checkClusterHistories(t *testing.T, workers int) {
+func checkClusterHistories(t *testing.T, workers, percent int) {
 	const limit = 3
 	settled := 0
-	checkHistories(t, clusterHistories, func(rt *rapid.T) {
+	checkHistories(t, percent, func(rt *rapid.T) {
 		steps := rapid.Custom(func(t *rapid.T) []step { return drawSteps(t, 3+workers) }).Draw(rt, "steps")
 		wrong, n := runClusterHistory(t, steps, limit, workers > 0)
 		settled += n

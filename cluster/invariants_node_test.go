@@ -174,6 +174,9 @@ func (h *nodeHistory) audit(limit int) {
 	}
 }
 
+// Random histories of one node and of a cluster, in percent of RAPID_CHECKS. The slow tier runs more.
+const nodeHistories, clusterHistories = 100, 3
+
 // checkHistories is rapid.Check with a percentage of the usual number of checks. That number is a flag, so the test must not be parallel.
 func checkHistories(t *testing.T, percent int, property func(*rapid.T)) {
 	checks := flag.Lookup("rapid.checks").Value
@@ -186,9 +189,11 @@ func checkHistories(t *testing.T, percent int, property func(*rapid.T)) {
 }
 
 // Whatever happens, in whatever order, the invariants hold after everything is repaired.
-func TestInvariants_HoldInRandomHistories(t *testing.T) {
+func TestInvariants_HoldInRandomHistories(t *testing.T) { checkNodeHistories(t, nodeHistories) }
+
+func checkNodeHistories(t *testing.T, percent int) {
 	const limit = 3
-	checkHistories(t, nodeHistories, func(rt *rapid.T) {
+	checkHistories(t, percent, func(rt *rapid.T) {
 		moves := drawMoves(rt)
 		var wrong []string
 		synctest.Test(t, func(t *testing.T) {

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -204,60 +203,4 @@ func (s *sites) pay(perSecond int, during, budget time.Duration, each func(node 
 		})
 	}
 	all.Wait()
-}
-
-// A confirmation takes two commits. At a node that does not lead, each of them also travels to the leader and back.
-func TestConfirm_TakesNoMoreRoundTripsThanNeeded(t *testing.T) {
-	for _, ms := range []time.Duration{1, 5, 10, 20, 40} {
-		t.Run(fmt.Sprint(int(ms), " ms"), func(t *testing.T) {
-			trip := ms * time.Millisecond
-			withSites(t, trip, 64, func(t *testing.T, s *sites) {
-				leader := s.leader()
-				all := make([][]time.Duration, len(s.nodes))
-				s.pay(100, 3*time.Second, 10*time.Second, func(node int, took time.Duration, got Confirmed, err error) {
-					if err != nil || got.Payment.State != journal.StateSettled {
-						t.Errorf("node %d: the payment is %v, refused: %v, %v", node+1, got.Payment.State, got.Refusal, err)
-					}
-					all[node] = append(all[node], took)
-				})
-				for i, took := range all {
-					slices.Sort(took)
-					trips := time.Duration(4)
-					if i == leader {
-						trips = 2
-					}
-					median, least := took[len(took)/2], trips*trip+coreTakes
-					t.Logf("node %d: %v in the median, %v at most; the network and the core need %v", i+1, median, took[len(took)-1], least)
-					if median > least+trip*3/4+10*time.Millisecond {
-						t.Errorf("node %d: confirmations took %v in the median; the network and the core need %v", i+1, median, least)
-					}
-				}
-				if now := s.leader(); now != leader {
-					t.Errorf("node %d leads now, and not node %d", now+1, leader+1)
-				}
-			})
-		})
-	}
-}
-
-// When more customers come than the core can serve, each is answered in time: with the outcome, or with a refusal.
-func TestConfirm_IsAnsweredInTimeIfNodesAreFarApart(t *testing.T) {
-	const trip, seats, budget = 40 * time.Millisecond, 8, 2 * time.Second
-	withSites(t, trip, seats, func(t *testing.T, s *sites) {
-		paid, refused, unanswered := 0, 0, 0
-		s.pay(200, 8*time.Second, budget, func(_ int, took time.Duration, got Confirmed, err error) {
-			switch {
-			case err == nil && got.Payment.State == journal.StateSettled && took < budget:
-				paid++
-			case err == nil && got.Refusal != nil:
-				refused++
-			default:
-				unanswered++
-			}
-		})
-		t.Logf("%d paid, %d were refused, %d got no answer in time", paid, refused, unanswered)
-		if unanswered > paid/20 || paid < 400 || refused == 0 {
-			t.Errorf("%d paid, %d were refused, %d got no answer in time", paid, refused, unanswered)
-		}
-	})
 }

@@ -192,44 +192,6 @@ func TestFairLine_AVisitorSeesTheSamePlaceEverywhere(t *testing.T) {
 	})
 }
 
-// People who close the page of the line do not poll again. The leader learns this from all nodes, and does not call
-// them in vain.
-func TestLine_DoesNotWaitForThoseWhoHaveLeft(t *testing.T) {
-	t.Parallel()
-	withLine(t, func(t *testing.T, r *testCluster) {
-		rng := rand.New(rand.NewPCG(5, 6))
-		r.flows(10)
-		time.Sleep(2 * time.Second)
-		r.stands(true)
-		const people, stay = 400, 10
-		var waiting []journal.PaymentID
-		places := map[journal.PaymentID]journal.Millis{}
-		for i := range people {
-			x, n := r.order(), r.somewhere(rng)
-			arrives(t, n, x.Payment)
-			p, ok := r.anyPlace(x.Payment)
-			if !ok {
-				t.Fatal("no place")
-			}
-			if n.Looked(x.Payment, p.At, time.Second); i%(people/stay) == people/stay-1 {
-				waiting, places[x.Payment] = append(waiting, x.Payment), p.At
-			}
-		}
-		began := time.Now()
-		for len(waiting) > 0 && time.Since(began) < time.Minute {
-			for _, id := range waiting {
-				r.somewhere(rng).Looked(id, places[id], time.Second)
-			}
-			time.Sleep(500 * time.Millisecond)
-			waiting = r.takeTurns(rng, waiting, places)
-		}
-		// Ten a second can be served, so all 400 would take 40 seconds; learning from those who do not come, 12.
-		if took := time.Since(began); len(waiting) > 0 || took > 8*time.Second {
-			t.Errorf("%d of %d who stayed have not come in after %v", len(waiting), stay, took)
-		}
-	})
-}
-
 // Customers who come in while there is no leader pay after the election. Nobody counted them, and as many again were let
 // in.
 func TestLine_CustomersWhoCameBetweenTwoLeadersCount(t *testing.T) {

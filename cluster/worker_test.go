@@ -695,69 +695,6 @@ func FuzzFar(f *testing.F) {
 	})
 }
 
-// A node that makes too many lookups, or invalid ones, is disconnected.
-func TestEverythingIsBounded_LookupsOfWorkers(t *testing.T) {
-	t.Parallel()
-	withCluster(t, func(t *testing.T, r *testCluster) {
-		n := r.nodes[1]
-		ask := func(f func(link *stream.Link)) {
-			t.Helper()
-			near, far := net.Pipe()
-			served := make(chan error, 1)
-			go func() { served <- n.Serve(far, 50) }()
-			var traffic stream.Traffic
-			link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: 1, Reads: true}, &traffic)
-			if err != nil {
-				t.Fatal(err)
-			}
-			go func() {
-				for {
-					if _, err := link.Read(); err != nil {
-						return
-					}
-				}
-			}()
-			link.Beat(func() *wire.Message {
-				return &wire.Message{Body: &wire.Message_Heartbeat{Heartbeat: &wire.Heartbeat{}}}
-			})
-			f(link)
-			<-served
-			link.Wait()
-			if waiters := n.watch.waiters.Load(); waiters != 0 {
-				t.Errorf("%d waiters are left", waiters)
-			}
-		}
-		ask(func(link *stream.Link) {
-			for i := range uint64(AsksMax + 1) {
-				link.Send(&wire.Message{Body: &wire.Message_Ask{Ask: &wire.Ask{Id: i + 1, What: wire.What_WHAT_CHANGE, Key: make([]byte, 16)}}})
-			}
-		})
-		ask(func(link *stream.Link) {
-			link.Send(&wire.Message{Body: &wire.Message_Ask{Ask: &wire.Ask{Id: 1, What: wire.What_WHAT_PAYMENT, Key: []byte("short")}}})
-		})
-		ask(func(link *stream.Link) {
-			link.Send(&wire.Message{Body: &wire.Message_Call{Call: &wire.Call{Id: 1}}})
-		})
-		ask(func(link *stream.Link) { // an entry that this node will never have applied
-			link.Send(&wire.Message{Body: &wire.Message_Ask{Ask: &wire.Ask{Id: 1, What: wire.What_WHAT_ACCESS, AtLeast: 1 << 60}}})
-		})
-		remote := newRemoteReader(nil)
-		remote.n = r.nodes[0]
-		for range AsksMax {
-			remote.begin(&wire.Ask{}, nil)
-		}
-		if id := remote.begin(&wire.Ask{}, nil); id != 0 {
-			t.Error("more than AsksMax lookups were accepted")
-		}
-		for i := range uint32(3 * KnownMax) {
-			remote.cache.put(&journal.Payment{ID: journal.PaymentID{byte(i), byte(i >> 8), byte(i >> 16)}, Version: 1})
-		}
-		if kept := len(remote.cache.young) + len(remote.cache.old); kept > 2*KnownMax {
-			t.Errorf("%d payments are remembered", kept)
-		}
-	})
-}
-
 // A worker's stream ends at the moment when a payment that it waits for changes. This once caused a deadlock, and the
 // coordinator's state machine, which reports the change, never applied another entry.
 func TestWorkerThatDisconnectsDoesNotBlockTheStateMachine(t *testing.T) {

@@ -21,8 +21,9 @@ jobs:
       matrix:
         include:
           - {tier: test, targets: test}
+          - {tier: slow, targets: slow purego}
           - {tier: race, targets: needs race}
-          # Upgrades start from the two newest releases, and from the others in `make test-long`. compat checks all releases.
+          # Upgrades start from the newest release, and from the others in `make test-long`. compat checks all releases.
           - {tier: system, targets: needs programs system-1 system-2 strict}
           - {tier: browser, targets: needs programs browser}
           - {tier: compat, targets: build compat}
@@ -30,7 +31,7 @@ jobs:
           - {tier: benchmarks, targets: needs benchmarks}
           - {tier: simulator, targets: simulator}
           - {tier: install, targets: needs installation}
-          - {tier: chaos, targets: needs chaos SECONDS=45 SEED=11}
+          - {tier: chaos, targets: needs chaos-sample chaos-sick-sample}
     runs-on: ubuntu-latest
     # Debian has Chromium as a package, and Ubuntu only as a snap. --init reaps the orphans of the processes that tests kill.
     container:

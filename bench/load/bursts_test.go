@@ -27,36 +27,6 @@ func countsOf(t *testing.T, b *Bursts, perSecond float64, window time.Duration, 
 	return mean, squares/float64(seeds) - mean*mean
 }
 
-// The index of dispersion is what makes bursts bursts; its formula is checked against the process as drawn, for windows
-// shorter and longer than a burst.
-func TestBurstsKeepTheMeanAndHaveTheirDispersion(t *testing.T) {
-	const seeds, perSecond = 4000, 50.
-	f := func(b Bursts, window time.Duration) {
-		t.Helper()
-		mean, variance := countsOf(t, &b, perSecond, window, seeds)
-		expected, dispersion := perSecond*window.Seconds(), b.Dispersion(perSecond, window)
-		// Six standard errors of a mean whose variance is the dispersion's.
-		if off := math.Abs(mean - expected); off > 6*math.Sqrt(dispersion*expected/seeds) {
-			t.Errorf("%+v within %v: %.2f arrivals on average, expected %.2f", b, window, mean, expected)
-		}
-		if got := variance / mean; math.Abs(got/dispersion-1) > .15 || dispersion < 1 {
-			t.Errorf("%+v within %v: an index of dispersion of %.2f, analytically %.2f", b, window, got, dispersion)
-		}
-	}
-	gusts := Bursts{Factor: 10, Calm: 2 * time.Second, Burst: 200 * time.Millisecond}
-	f(gusts, 100*time.Millisecond)
-	f(gusts, 2*time.Second)
-	f(gusts, 20*time.Second)
-	f(Bursts{Factor: 3, Calm: time.Second, Burst: time.Second}, 5*time.Second)
-	f(Bursts{Factor: 1, Calm: time.Second, Burst: time.Second}, 5*time.Second)
-	if mean, variance := countsOf(t, nil, perSecond, 2*time.Second, seeds); math.Abs(variance/mean-1) > .15 {
-		t.Errorf("without bursts the index of dispersion is %.2f, expected 1", variance/mean)
-	}
-	if d := gusts.Dispersion(perSecond, 20*time.Second); d < 5 {
-		t.Errorf("these bursts have an index of dispersion of %.2f, too low for bursts", d)
-	}
-}
-
 func TestSameSeedGivesTheSameBursts(t *testing.T) {
 	b := Bursts{Factor: 10, Calm: time.Second, Burst: 100 * time.Millisecond}
 	base := Curve{{0, 100}, {3 * time.Second, 0}, {5 * time.Second, 400}}

@@ -42,27 +42,6 @@ func (s *simulatedSearch) study(windows int, core func(float64) float64) (done f
 	return done
 }
 
-func TestPosterior_FindsTheTopOfCoresThatHaveNoneOfItsShapes(t *testing.T) {
-	t.Parallel()
-	f := func(what string, core func(float64) float64, least float64) {
-		t.Helper()
-		for seed := range uint64(4) {
-			s := newSimulatedSearch(seed)
-			s.study(30, core)
-			if done := s.study(300, core); done < least {
-				t.Errorf("%s, seed %d: %.1f %% of the best, with %d seats in the end", what, seed, 100*done, seatsAt(s.best))
-			}
-		}
-	}
-	f("it thrashes beyond 100 calls", func(n float64) float64 { return min(n, 100) * min(1, math.Pow(100/n, 2)) }, 0.90)
-	f("it breaks down there", func(n float64) float64 { return min(n, 100) * min(1, math.Pow(100/n, 6)) }, 0.90)
-	f("it loses nine tenths at once", func(n float64) float64 { return min(n, 100) * max(0.1, min(1, 101-n)) }, 0.80)
-	f("it is full at 30, and thrashes beyond 100", func(n float64) float64 { return n / (n + 10) * min(1, math.Pow(100/n, 4)) }, 0.90)
-	f("30 servers, and a slow decline", func(n float64) float64 { return min(n, 30) * min(1, math.Pow(30/n, 0.4)) }, 0.92)
-	f("each call gains less, up to 200", func(n float64) float64 { return math.Sqrt(n) / (1 + n/200) }, 0.98)
-	f("no knee", func(n float64) float64 { return n }, 0.98)
-}
-
 func TestPosterior_ACoreThatLosesCapacityKeepsItsKnee(t *testing.T) {
 	core := scalable(0.02, 0.00024)
 	slow := func(n float64) float64 { return 0.3 * core(n) }

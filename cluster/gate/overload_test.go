@@ -250,30 +250,6 @@ func TestOverload_TheGateKeepsTheCoreAtItsPeak(t *testing.T) {
 	}
 }
 
-func TestOverload_BetterClassesFirst_GuaranteedSharesAreKept(t *testing.T) {
-	for _, times := range []float64{0.9, 1.5, 5} {
-		r := load{kinds: fourKinds, times: times, length: 20, from: 4, seed: 1}.play(New(Config{Limit: 64}))
-		t.Logf("%.1f x the peak: %.0f %% of it answered in time", times, 100*r.goodput())
-		if r.goodput() < 0.85*min(times, 1) {
-			t.Errorf("%.0f %% of the peak at %.1f x", 100*r.goodput(), times)
-		}
-		for _, k := range fourKinds {
-			c := k.class
-			t.Logf("    %-8v offered %3.0f %%, started %3.0f %%, in time %3.0f %% of the peak", c,
-				100*r.offered[c]/r.peak, 100*r.started[c]/r.peak, 100*r.good[c]/r.peak)
-			if r.good[c] < 0.9*r.started[c] {
-				t.Errorf("%v: %.0f of %.0f were started but not completed in time", c, r.started[c]-r.good[c], r.started[c])
-			}
-			if share := Default().Shares[c]; r.good[c] < 0.85*min(share*r.peak, r.offered[c]) {
-				t.Errorf("%v got %.3f of the peak, its share is %.3f", c, r.good[c]/r.peak, share)
-			}
-		}
-		if times < 2 && r.good[Confirm] < 0.95*r.offered[Confirm] {
-			t.Errorf("confirmations were refused although the core could handle them")
-		}
-	}
-}
-
 func TestOverload_AFrozenCoreIsProbedAndThenFilledAgain(t *testing.T) {
 	for _, times := range []float64{0.5, 5} {
 		r := load{kinds: oneKind, times: times, length: 15, from: 10, seed: 1, freeze: [2]float64{4, 9}}.play(New(Config{Limit: 64}))

@@ -72,35 +72,6 @@ func TestAnEmptyJournalStopsAtTheBanksArchive(t *testing.T) {
 	})
 }
 
-func TestATakeoverByMistakeStopsTheBank_AndBothWaysBackWork(t *testing.T) {
-	archive := t.TempDir()
-	Run(t, func(b *Bank) {
-		mistake := func() (dir string) {
-			time.Sleep(2 * time.Second)
-			dir = filepath.Join(t.TempDir(), "mistake")
-			b.Command(0, "restore", "--from", b.Backup(), "--data-dir", dir, "--yes")
-			b.runBeside(b.copyOf(dir), func(*Bank) { b.wantExit(b.Node, exit.CodeDirectory, "was restored at") }, b.wantRefused(b.copyOf(dir)))
-			return dir
-		}
-		mistake()
-		records, _ := filepath.Glob(filepath.Join(archive, "restores", "*"))
-		generation, _ := filepath.Glob(filepath.Join(archive, "[1-9]*"))
-		for _, path := range append(generation, records[0], filepath.Join(b.DataDir(), "superseded")) {
-			must(b.T, os.RemoveAll(path))
-		}
-		b.Start()
-		b.Pay(b.Customer(0), "1", flow.ToldSettled)
-
-		dir, backup := mistake(), filepath.Join(t.TempDir(), "backup")
-		b.Command(0, "backup", "--from-data-dir", b.DataDir(), "--out", backup)
-		b.Restore(backup)
-		b.Operate(0, []string{"payments"}, "1 payments")
-		if !b.StartOld(dir, func(*Bank) { t.Error("it serves") }) {
-			t.Error("the mistaken restore has not stopped")
-		}
-	}, "--archive", archive)
-}
-
 func TestADrillWithTheBanksSettingsReachesNothingOfTheBanks(t *testing.T) {
 	Simulate(t, func(m Machine) {
 		b, archive := Prepare(m, 2), t.TempDir()

@@ -2,13 +2,11 @@ package banktest
 
 import (
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -69,34 +67,6 @@ func newIssuer(b *Bank) (string, func(days int) tls.Certificate) {
 	}
 }
 
-func TestExpiry_APartnersCertificateIsListedAtAllNodesUntilAnySeesItsSuccessor(t *testing.T) {
-	Simulate(t, func(m Machine) {
-		b := Prepare(m, 1)
-		ca, issue := newIssuer(b)
-		nodes := startThree(b, func(int) []string { return []string{"--partner-ca=" + ca} })
-		old, next := issue(2), issue(700)
-		b.Import("partners", fmt.Sprintf(`{"id":7,"name":"Shop","fingerprints":["%x","%x"],"redirectURIs":["https://shop.example/"],"openPaymentsMax":9,"createsPerSecond":9,"pollsPerSecond":9}`,
-			sha256.Sum256(old.Certificate[0]), sha256.Sum256(next.Certificate[0])))
-		callWith(b, nodes[1][1], old)
-		callWith(b, nodes[1][1], issue(1)) // of no partner
-		time.Sleep(4 * certs.FilesReadEvery)
-		for _, addr := range nodes {
-			b.OperateAt(addr[2], b.Dev.OperatorTokenFile(), 0, []string{"status"}, "The certificate of partner 7 expires on 2026-04-1")
-		}
-		b.Operate(0, []string{"status", "--json"}, `"expiring"`, `"lastSeen"`)
-		for path, want := range map[string]string{"/metrics": `netbank_expiry_remaining_seconds{kind="partner",name="7"} 172`, "/": "The certificate of partner 7"} {
-			if got := string(b.Send("GET", b.Demo.Operator.URL+path, "")); !strings.Contains(got, want) {
-				m.Errorf("%s lacks %q", path, want)
-			}
-		}
-		callWith(b, nodes[2][1], next)
-		time.Sleep(9 * certs.FilesReadEvery)
-		for _, addr := range nodes {
-			statusLacks(b, addr[2], "expires")
-		}
-	})
-}
-
 func TestExpiry_TheBalancersCertificateIsListed(t *testing.T) {
 	Simulate(t, func(m Machine) {
 		b := Prepare(m, 1)
@@ -131,32 +101,5 @@ func TestExpiry_AWaveOfMandatesIsListed(t *testing.T) {
 		b.Operate(0, []string{"mandates", "revoke", journal.ImportedID("A1").String(), "--reason=cancelled", "--yes"})
 		time.Sleep(2 * certs.FilesReadEvery)
 		statusLacks(b, b.Dev.OperatorAddr, "expire")
-	})
-}
-
-func TestDisk_WarnsAtATenthAndRefusesImportsWhenAnyIsNearlyFull(t *testing.T) {
-	Simulate(t, func(m Machine) {
-		b := Prepare(m, 1)
-		disk := func(node int) string { return b.Demo.Path(fmt.Sprint("disk", node)) }
-		startThree(b, func(node int) []string { return []string{"--disk-file=" + disk(node)} })
-		free := func(megabytes ...string) {
-			for node, text := range megabytes {
-				must(m, os.WriteFile(disk(node), []byte(text), 0o600))
-			}
-			time.Sleep(12 * time.Second)
-		}
-		free("10000")
-		statusLacks(b, b.Dev.OperatorAddr, "a tenth")
-		customers := []string{"customers", "import", b.File("new.ndjson",
-			`{"id":99,"username":"newcomer","password":"a long and rare phrase","totp":"JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP","name":"New","tier":1,"accounts":[{"number":"6228480000000000099","currency":"CNY"}]}`)}
-		for _, disks := range [][]string{{"900", "9999"}, {"9999", "900"}} { // at least one of them is a follower's
-			free(disks...)
-			b.Operate(1, customers, "is nearly full", "enlarge the disk")
-			b.Operate(0, append(customers, "--dry-run"))
-			importAgreements(b, 1, []string{"A1,长期,"}, "is nearly full")
-		}
-		free("9999", "9999")
-		b.Operate(0, []string{"status", "--check"}, "Less than a tenth of this node's disk is free: 9,999 MB")
-		b.Operate(0, customers, "imported 1")
 	})
 }

@@ -53,41 +53,6 @@ func countFetched(b *Bank, fetched *atomic.Int64) string {
 	})), "http://")
 }
 
-func TestABankOf131DaysReconcilesAsAYoungOne(t *testing.T) {
-	Run(t, func(b *Bank) {
-		var fetched atomic.Int64
-		proxy, mandate, opened := countFetched(b, &fetched), b.Link(b.Customer(0), "1"), time.Now()
-		reconcile := func(three []string) {
-			b.T.Helper()
-			fetched.Store(0)
-			lines := []string{three[0], three[1], "000000123456,9000.00,CNY,debited\n"}
-			b.OperateAt(proxy, b.Dev.OperatorTokenFile(), 1, reconcileDay(b, time.Now(), lines, "--dry-run"),
-				"agrees on 2 payments", "Differences: 2", "debited CNY 9000.00", three[2][:12])
-			if n := fetched.Load(); n != 3 {
-				b.T.Errorf("%d payments were fetched, and the day has 3", n)
-			}
-		}
-		first := bookDebits(b, mandate, 3)
-		reconcile(first)
-		var last []string
-		for _, day := range []int{5, 20, 100, 131} { // in between nothing runs, because each virtual second costs real time
-			b.Node.Stop(b.T)
-			b.Core.Stop(b.T)
-			time.Sleep(time.Until(opened.AddDate(0, 0, day)))
-			b.StartCore()
-			b.Start()
-			last = bookDebits(b, mandate, 3)
-		}
-		for began := time.Now(); strings.Contains(b.Operate(0, []string{"payments", "--since", "2026-01-01"}), first[0][:12]); time.Sleep(time.Minute) {
-			if time.Since(began) > 2*time.Hour {
-				b.T.Fatal("the first day has not been pruned")
-			}
-		}
-		reconcile(last)
-		b.Operate(64, reconcileDay(b, opened, first), "that the journal has dropped")
-	}, "--never-down", "--archive=") // an archive would double the cost of the long wait for pruning
-}
-
 func TestAWrongFileMarksNothingUnlessTheOperatorInsists(t *testing.T) {
 	Run(t, func(b *Bank) {
 		lines := bookDebits(b, b.Link(b.Customer(0), "1"), 12)

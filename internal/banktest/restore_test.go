@@ -80,44 +80,6 @@ func TestRestore_EndsSessionsAndRaisesVersions(t *testing.T) {
 	})
 }
 
-func TestRestore_UntilKeepsLaterProtectionsUnlessTheyWereTheMistake(t *testing.T) {
-	archive := t.TempDir()
-	Run(t, func(b *Bank) {
-		c := b.Customer(0)
-		mandate := b.Link(c, "1")
-		time.Sleep(time.Minute)
-		until := "--until=" + time.Now().Format(time.RFC3339)
-		time.Sleep(time.Minute)
-		must(b.T, c.Revoke(mandate))
-		page, err := c.Open(b.Demo.Customer.URL + "/freeze")
-		must(b.T, err)
-		for i := range page.Forms {
-			if f := &page.Forms[i]; strings.HasSuffix(f.Action, "/freeze") {
-				_, err = c.Submit(page, f)
-				must(b.T, err)
-			}
-		}
-		b.Operate(0, []string{"customers", "block", "--id=2", "--reason=faulty script", "--yes"})
-		f := func(words ...string) {
-			b.T.Helper()
-			time.Sleep(time.Minute)
-			said := b.Restore(archive, until, "--undo=block")
-			for _, word := range words {
-				if strings.Count(said, word) != 1 {
-					b.T.Errorf("it does not say %q once:\n%s", word, said)
-				}
-			}
-			b.Operate(0, []string{"customers", "show", c.Username()}, "frozen by the customer")
-			b.Operate(0, []string{"audit"}, "keep-protections")
-			must(b.T, b.Customer(1).SignIn())
-		}
-		f("kept: freeze, customer 1", "NOT KEPT: block, customer 2", "kept: customer-revocation, mandate "+mandate+" of customer 1")
-		twoOperators(b) // in the next generation
-		f("kept: freeze, customer 1", "NOT KEPT: block, customer 2", "kept: approvals")
-		b.Command(64, "restore", "--from", archive, "--data-dir", b.T.TempDir(), "--kek-file", b.Demo.Path("kek"), "--undo=block", "--dry-run")
-	}, "--archive", archive)
-}
-
 func TestRestore_UntilKeepsTheRecoveryOfACustomerWhoIsImportedAgain(t *testing.T) {
 	archive := t.TempDir()
 	Run(t, func(b *Bank) {

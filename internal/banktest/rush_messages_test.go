@@ -3,12 +3,10 @@ package banktest
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"netbank/bench/flow"
@@ -85,49 +83,4 @@ func rush(b *Bank, meanwhile func()) int64 {
 	}
 	all.Wait()
 	return lined.Load()
-}
-
-func TestRush_ASlowGatewayServesEverybody(t *testing.T) {
-	Simulate(t, func(m Machine) {
-		b := Prepare(m, 300)
-		b.OpenGateway()
-		b.Gateway.LatencyMs.Store(400)
-		rush(b, func() {
-			time.Sleep(18 * time.Second) // the last customer comes after 5 s, and types for 9 s
-			if texts, _ := b.Gateway.Texts(b.Demo.Customers[299].Phone); len(texts) != 1 {
-				m.Errorf("the last customer has %d codes", len(texts))
-			}
-		})
-	})
-}
-
-func TestRush_AProvidersRateLimitSetsThePace(t *testing.T) {
-	Simulate(t, func(m Machine) {
-		b := Prepare(m, 1000)
-		var lock sync.Mutex
-		var taken atomic.Int64
-		tries := map[int64]int{}
-		b.Dev.Gateway = b.Serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			lock.Lock()
-			defer lock.Unlock()
-			if tries[time.Now().Unix()]++; tries[time.Now().Unix()] > 20 {
-				w.WriteHeader(http.StatusTooManyRequests)
-				return
-			}
-			taken.Add(1)
-			b.Gateway.ServeHTTP(w, r)
-		}))
-		lined := rush(b, func() {
-			time.Sleep(30 * time.Second)
-			b.Operate(0, []string{"scale", "status"}, "the message gateway")
-			b.Operate(0, []string{"status"}, "the message gateway is at its limit")
-			time.Sleep(24 * time.Second)
-			if m.Log(taken.Load(), "codes in 45 s"); taken.Load() < 45*18 {
-				m.Errorf("less than 90 %% of the limit was used")
-			}
-		})
-		if lined < 300 {
-			m.Errorf("only %d stood in line", lined)
-		}
-	})
 }

@@ -16,7 +16,10 @@ import (
 // sequencesPerBank share the cost of its starts.
 const sequencesPerBank = 40
 
-const sequencesDefault = 4 * sequencesPerBank
+// In sequencesLive sequences, every act succeeds at least once. The slow tier runs that many.
+const sequencesLive = 4 * sequencesPerBank
+
+const sequencesDefault = 10
 
 var (
 	sequences = flag.Int("sequences", sequencesDefault, "how many sequences to run")
@@ -34,6 +37,10 @@ func TestRandomOrdersBreakNoRule(t *testing.T) {
 		}
 		return
 	}
+	checkRandomOrders(t, *sequences)
+}
+
+func checkRandomOrders(t *testing.T, sequences int) {
 	first := *firstSeed
 	if first < 0 {
 		n, _ := strconv.Atoi(os.Getenv("NETBANK_SEED"))
@@ -41,7 +48,7 @@ func TestRandomOrdersBreakNoRule(t *testing.T) {
 	}
 	r := results{succeeded: map[string]int{}, reported: map[string]bool{}}
 	t.Run("seed", func(t *testing.T) {
-		for seed, end := first, first+*sequences; seed < end; seed += sequencesPerBank - seed%sequencesPerBank {
+		for seed, end := first, first+sequences; seed < end; seed += sequencesPerBank - seed%sequencesPerBank {
 			count := min(end-seed, sequencesPerBank-seed%sequencesPerBank)
 			aboutCodes := 0
 			if *onlyCodes {
@@ -58,8 +65,8 @@ func TestRandomOrdersBreakNoRule(t *testing.T) {
 		}
 	})
 	t.Logf("%d sequences, %d with a violation; %d charges; successes: %v", r.sequences, r.violations, r.charges, r.succeeded)
-	if *sequences >= sequencesDefault && !*onlyCodes {
-		r.checkLiveness(t)
+	if sequences >= sequencesLive && !*onlyCodes {
+		r.checkLiveness(t, sequences)
 	}
 }
 
@@ -186,9 +193,9 @@ func (r *results) add(s *sequence) int {
 }
 
 // checkLiveness fails a bank that keeps the rules by refusing everything, and an act that no longer fits the product.
-func (r *results) checkLiveness(t *testing.T) {
-	if r.charges < *sequences {
-		t.Errorf("%d sequences have led to only %d charges", *sequences, r.charges)
+func (r *results) checkLiveness(t *testing.T, sequences int) {
+	if r.charges < sequences {
+		t.Errorf("%d sequences have led to only %d charges", sequences, r.charges)
 	}
 	for _, a := range acts {
 		if r.succeeded[a.name] == 0 {

@@ -27,7 +27,7 @@ func TestEveryPromiseHasTestsThatBearItsName(t *testing.T) {
 		name := strings.TrimSpace(cells[1])
 		for _, m := range folders.FindAllStringSubmatch(cells[3], -1) {
 			if !bears(t, m[1], "func Test"+name) {
-				t.Errorf("docs/internals/architecture.md says that %s is held by tests in %s; no test there bears the name", name, m[1])
+				t.Errorf("docs/internals/architecture.md says that %s is held by tests in %s; no test of `make test` there bears the name", name, m[1])
 			}
 		}
 	}
@@ -49,13 +49,15 @@ func TestEveryRuleHasTestsThatBearItsNumber(t *testing.T) {
 	for _, rule := range all {
 		for _, m := range folders.FindAllStringSubmatch(rule[2], -1) {
 			if !bears(t, m[1], "func TestRule"+rule[1]) {
-				t.Errorf("docs/internals/architecture.md says that tests of rule %s are in %s; no test there bears its number", rule[1], m[1])
+				t.Errorf("docs/internals/architecture.md says that tests of rule %s are in %s; no test of `make test` there bears its number", rule[1], m[1])
 			}
 		}
 	}
 }
 
-// bears reports whether a test file below a folder holds a text. A folder is named by its path, or by its last part.
+var otherTier = regexp.MustCompile(`^//go:build (.* )?\w+\n`)
+
+// bears reports whether a test file of `make test` below a folder holds a text. A folder is named by its path, or by its last part.
 func bears(t *testing.T, folder, text string) bool {
 	t.Helper()
 	places := map[string]string{
@@ -70,7 +72,7 @@ func bears(t *testing.T, folder, text string) bool {
 			return err
 		}
 		body, err := os.ReadFile(path)
-		found = found || strings.Contains(string(body), text)
+		found = strings.Contains(string(body), text) && !otherTier.Match(body)
 		return err
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -30,6 +31,26 @@ func TestEveryBuildTagOfATestIsATier(t *testing.T) {
 					t.Errorf("%s/%s has the build tag %q, which no target runs; use one of %v", p.ImportPath, name, tag, tiers)
 				}
 			}
+		}
+	}
+}
+
+func TestTheHostedWorkflowRunsEveryStageOfTestAll(t *testing.T) {
+	words := func(pattern, file string) (all []string) {
+		for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(readPage(t, file), -1) {
+			all = append(all, strings.Fields(m[1])...)
+		}
+		if len(all) == 0 {
+			t.Fatalf("%s has nothing like %s", file, pattern)
+		}
+		return all
+	}
+	hosted := words(`targets: (.*)}`, ".github/workflows/ci.yml")
+	withoutOwnTests := []string{"unit-build", "race-build", "system", "test-extra"}
+	partOf := map[string]string{"unit": "test", "smoke": "test", "format": "check", "lint": "check"}
+	for _, target := range words(`\t\$\(call stage,(.*)\)`, "Makefile") {
+		if !slices.Contains(withoutOwnTests, target) && !slices.Contains(hosted, cmp.Or(partOf[target], target)) {
+			t.Errorf("`make test-all` makes %s; add it to .github/workflows/ci.yml", target)
 		}
 	}
 }

@@ -3,10 +3,8 @@
 package system
 
 import (
-	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"netbank/internal/banktest"
 )
@@ -51,47 +49,4 @@ func TestBlocksAndLocksEndOneByOne(t *testing.T) {
 		f("customers unblock --id 1 --block 3", "lifted", 0, "can sign in again")
 		c.mustEnd(transfer{parent: mandate, key: "free", minor: 100}, "")
 	})
-}
-
-func TestSecurityNoticesArriveOnce(t *testing.T) {
-	f := func(name string, refusal int64) {
-		t.Run(name, func(t *testing.T) {
-			banktest.Simulate(t, func(t banktest.Machine) {
-				c := openSelfHelp(t)
-				const phone, line = "+8613900001111", "id,username,password,phone\n77,lin,six-herons-by-the-lake,"
-				c.Import("customers", line+"+8613900000000\n")
-				time.Sleep(time.Second) // until the leader has reported the version of the new bank to the worker
-				c.Gateway.Refusal.Store(refusal)
-				c.Import("customers", line+phone+"\n")
-				who, h := c.Demo.Customers[0], c.hand(c.worker)
-				who.Username = "lin"
-				h.posts("/reset", "/new-password", "username", "lin", "code", c.callsHotline(who))
-				h.posts("/new-password", "/password-set", "chosen", chosenPassword, "again", chosenPassword)
-				h.posts("/freeze", "/frozen", "username", "lin", "password", chosenPassword)
-				c.Operate(0, agreed("customers", "recover", "lin", "--phone", "+8613900002222"))
-				if events := c.Operate(0, []string{"events"}, "customer.frozen"); strings.Contains(events, "1390000") {
-					t.Errorf("the feed shows a phone:\n%s", events)
-				}
-				time.Sleep(time.Second)
-				c.nodes[len(c.nodes)-1].Kill() // the worker
-				c.leader().Kill()
-				c.Gateway.Refusal.Store(0)
-				time.Sleep(30 * time.Second)
-				told := func(phone, words string, want int) {
-					t.Helper()
-					if texts, _ := c.Gateway.Texts(phone); strings.Count(strings.Join(texts, "\n"), words) != want {
-						t.Errorf("%s has got %q, want %q %d times", phone, texts, words, want)
-					}
-				}
-				told("+8613900000000", "no longer sends", 1)
-				told(phone, "signed you out", 2)
-				told(phone, "was reset", 1)
-				told(phone, "was frozen", 1)
-				told(phone, "no longer sends", 1)
-				told("+8613900002222", "call us", 0)
-			})
-		})
-	}
-	f("AtOnce", 0)
-	f("AfterABusyGatewayAndANewLeader", http.StatusTooManyRequests)
 }

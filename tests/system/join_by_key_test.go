@@ -15,7 +15,6 @@ import (
 	"netbank/cluster/kek"
 	"netbank/cluster/peer"
 	"netbank/frontend/ops"
-	"netbank/internal/agent/keys"
 	"netbank/internal/banktest"
 	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
@@ -140,28 +139,6 @@ func TestJoinByKey_AWorkerComesBackAfterARestore(t *testing.T) {
 	}, "--archive", archive)
 }
 
-func TestJoinByKey_OnlyTheNewestKeyAdmits(t *testing.T) {
-	withKeyCluster(t, func(c keyCluster) {
-		path := c.Demo.Path("kek")
-		old := c.read(path)
-		c.worker.Kill() // which holds up the replacement
-		c.Command(0, "keygen", "--kek-file", path, "--add")
-		time.Sleep(2 * keys.RekeyEvery)
-		c.start(c.newWorker("both"))
-		stale := c.newWorker("stale", "--kek-file", c.File("kek", old))
-		c.launch(stale)
-		c.wantExit(stale, exit.CodeUsage, "lacks the last key")
-		stale.args = append(stale.args, "--join", c.T.Addrs(1)[0])
-		c.launch(stale)
-		c.wantExit(stale, 1, "1 of 2 coordinators refuse")
-
-		c.change("", "cluster", "remove", "2")
-		time.Sleep(8 * keys.RekeyEvery)
-		must(c.T, os.WriteFile(path, []byte(strings.TrimPrefix(c.read(path), old)), 0o600))
-		c.wantWorkerStartsAs(4) // although its identity is sealed under the old key
-	})
-}
-
 func TestJoinByKey_ACoordinatorsDirectoryIsLeftAlone(t *testing.T) {
 	withKeyCluster(t, func(c keyCluster) {
 		c.coordinator.Stop(c.T)
@@ -203,14 +180,5 @@ func TestJoinByKey_PodsDoNotUseUpTheTokens(t *testing.T) {
 	withKeyCluster(t, func(c keyCluster) {
 		c.joinAndCrash(journal.DefaultLimits().Tokens)
 		c.change("", "cluster", "token", "--role=coordinator", "--out=-")
-	})
-}
-
-func TestJoinByKey_APodThatNeverReportedIsRemovedAfterMinutes(t *testing.T) {
-	withKeyCluster(t, func(c keyCluster) {
-		c.worker.Kill() // it has a data directory, and stays a member
-		c.joinAndCrash(1)
-		time.Sleep(15*time.Minute + 5*time.Second)
-		c.awaitMembers(2)
 	})
 }

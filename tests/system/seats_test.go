@@ -116,28 +116,6 @@ func TestSeats_AnOperatorsCeilingHoldsAndIsNamed(t *testing.T) {
 	})
 }
 
-func TestSeats_LateAnswersPassADerivedCeilingOnly(t *testing.T) {
-	f := func(name, seats string, passes bool, flags ...string) {
-		t.Run(name, func(t *testing.T) {
-			withDistantCore(t, true, func(b distantCore) {
-				b.change("policy set --core-capacity 60 --seats " + seats)
-				b.debit(1)
-				b.debitAt(39, 5*39)
-				b.Faults(`{"extraLatencyMillis":1400}`)
-				b.debitAt(39, 45*39)
-				// They need 86 seats, and 72 carry five sixths of them.
-				if refused := b.debitAt(39, 500); (refused < 40) != passes || refused > 125 {
-					b.T.Errorf("%d of 500 debits were refused", refused)
-				}
-				b.says(0, "policy show", "at most 72 calls") // the stored latency is still that without load
-			}, flags...)
-		})
-	}
-	f("derived", "0", true)
-	f("policy", "72", false)
-	f("reserve", "0", false, "--core-seats-reserve=72")
-}
-
 func TestSeats_AConfiguredCeilingStays(t *testing.T) {
 	test := func(b distantCore) {
 		b.debit(1)

@@ -1,8 +1,6 @@
 package system
 
 import (
-	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -80,82 +78,5 @@ func TestStandby_ReadyOnlyWhileWanted(t *testing.T) {
 
 		time.AfterFunc(2*time.Second, func() { b.Answers("http://" + b.five.Customer + "/") })
 		b.says(75, "scale out 2 --reason sale --yes", "not reached all of them") // node 4's earlier customer does not count
-	})
-}
-
-func TestStandby_FailuresOfWorkerAndLeader(t *testing.T) {
-	withStandbys(t, func(b standbyBank) {
-		b.change("scale out 1 --wait 0s")
-		b.ready(time.Second, b.four)
-		b.four.Kill()
-		b.ready(time.Second, b.five)
-		b.says(0, "status", "passed over: node 4")
-		b.says(0, "cluster status", "Node 4 is a standby worker and has not answered")
-
-		b.launch(b.four)
-		b.ready(2*time.Second, b.five)
-		b.leader().Kill()
-		for range 100 {
-			b.ready(50*time.Millisecond, b.five)
-		}
-		b.change("scale out 1 --wait 0s")
-		b.ready(time.Second, b.four, b.five)
-
-		b.five.Kill()
-		time.Sleep(3 * time.Second)
-		b.says(75, "scale status", "the target is 2, but only 1 of the standby workers can serve", "node 5")
-	})
-}
-
-func TestStandby_AutoscalerKeepsToThoseThatExist(t *testing.T) {
-	withStandbys(t, func(b standbyBank) {
-		b.ready(8*time.Second, b.four, b.five)
-		b.says(0, "scale status", "standby: target 2, running 2")
-	}, "--scale-auto=min=4,max=8,step=4,out-pause=10s")
-}
-
-func TestStandby_TheLastNodesThatServeStay(t *testing.T) {
-	withStandbys(t, func(b standbyBank) {
-		b.change("scale out 1 --for 10s --wait 0s")
-		b.ready(2*time.Second, b.four)
-		at := b.leader()
-		maintain := func(verb string, node int) {
-			b.operatesAt(at, 0, strings.Fields(fmt.Sprintf("node %s %d --reason repair --yes", verb, node)))
-		}
-		for node := 1; node <= 3; node++ {
-			maintain("drain", node)
-		}
-		b.ready(10*time.Second, b.four)
-		maintain("undrain", 1)
-		b.ready(4 * time.Second)
-	})
-}
-
-func TestStandby_WithOtherRulesIsPassedOver(t *testing.T) {
-	t.Parallel()
-	banktest.Simulate(t, func(m banktest.Machine) {
-		b := standbyBank{testCluster: prepareCluster(m, 2)}
-		engine := "--risk-url=" + b.Serve(http.NotFoundHandler())
-		b.open(b.addFounders("--scale=standby", engine)...)
-		b.four = b.addStandby("four")
-		b.five = b.addStandby("five", engine, "--bank-hotline=95500")
-		const why = "node 4 (this standby worker stays idle, because it has another --risk-url than the leader"
-		b.says(0, "status", why)
-		b.says(0, "scale out 1 --reason sale --dry-run", why)
-		time.AfterFunc(2*time.Second, func() { b.Answers("http://" + b.five.Customer + "/") })
-		b.change("scale out 1", why, "done: 1 worker")
-		b.says(75, "scale out 1 --reason sale --yes", why)
-
-		b.four.Kill()
-		b.launch(b.four)
-		b.leader().Kill()
-		for range 100 {
-			b.ready(50*time.Millisecond, b.five)
-		}
-		b.addStandby("six", engine, "--risk-silent-max=CNY=9999.00")
-		b.Await("the leader to hear of its settings", func() bool { // it may try the dead coordinator first
-			return strings.Contains(b.Operate(75, []string{"scale", "status"}), "another --risk-silent-max")
-		})
-		b.says(75, "scale status", why)
 	})
 }

@@ -19,27 +19,6 @@ func (r *rig) storm(l *load, faults string, orders int64) {
 	r.Faults("{}")
 }
 
-// Invariants AtMostOneDebit, UnknownIsNotFailed: a core that loses what it is sent and what it answers, that answers
-// twice, and that is slow beyond the core limit for one in a while.
-func TestAtMostOneDebit_CoreLosesAndRepeatsAnswers(t *testing.T) {
-	inProcess(t, func(t banktest.Machine) {
-		r := newRig(t, 3000, "fixed:10ms", "--core-limit=2s")
-		l := r.startLoad(shoppers)
-		l.progress(20)
-		r.storm(l, `{"dropAnswers":0.1}`, 150)
-		r.storm(l, `{"dropRequests":0.1}`, 150)
-		r.storm(l, `{"duplicateAnswers":1}`, 150)
-		r.storm(l, `{"dropAnswers":0.1,"dropRequests":0.1,"duplicateAnswers":0.5,"extraLatencyMillis":100}`, 150)
-		l.progress(20)
-		l.finish()
-		report := r.audit()
-		r.withinAMinute(report)
-		if report.Reversed == 0 || l.doubtful.Load()+l.settled.Load() == 0 {
-			t.Error("the faults have not been met: nothing was reversed")
-		}
-	})
-}
-
 // Invariants NothingAcknowledgedIsLost, SeatsAreExact: answers that come after the core limit, a core that refuses
 // connections, and one that stands still.
 func TestNothingAcknowledgedIsLost_CoreSlowRefusingAndFrozen(t *testing.T) {

@@ -642,41 +642,6 @@ func TestServerThatIsDownDoesNotDelayThePartnersOthers(t *testing.T) {
 	})
 }
 
-// A server that answers, but more slowly than its payments change, had all deliveries of the partner for itself.
-func TestSlowServerDoesNotDelayThePartnersOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := newOutbox(t, hook)
-		twoServers(t, o)
-		var slow, told atomic.Int64
-		stop, _ := run(t, o, roundTrip(func(r *http.Request) (*http.Response, error) {
-			io.Copy(io.Discard, r.Body)
-			if r.URL.Host == "shop.example" {
-				slow.Add(1)
-				time.Sleep(10 * time.Second)
-			} else {
-				told.Add(1)
-			}
-			return status(200), nil
-		}))
-		defer stop()
-		for minute := range 30 {
-			for range 60 {
-				o.change(t, 1, hook)
-				o.change(t, 1, hook)
-				time.Sleep(time.Second)
-			}
-			o.change(t, 1, cashier)
-			time.Sleep(5 * time.Second)
-			if n := told.Load(); n != int64(minute+1) {
-				t.Fatalf("the server that answers at once was told of %d of %d payments", n, minute+1)
-			}
-		}
-		if n := slow.Load(); n < 30*60/10*queueInFlight/2*9/10 {
-			t.Errorf("the slow server was told of only %d payments", n)
-		}
-	})
-}
-
 // What waits for one server must neither fill the outbox nor be lost, even if it is more than fits into memory.
 func TestEverythingIsBounded_NoticesForAServerThatHasAskedForPeace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -54,6 +54,13 @@ func front(args []string) int {
 	return 1
 }
 
+func onlyInLongRuns(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("`make test-long` runs this benchmark")
+	}
+}
+
 // measured runs a scenario as short as it goes, and gives its result when it counts.
 func measured(t *testing.T, args ...string) *report.Result {
 	t.Helper()
@@ -103,6 +110,7 @@ func TestFailoverAndRollingMeasureARealCluster(t *testing.T) {
 
 // A notice is granted, its workers are taken back, and both banks are audited. How soon anything happens is not looked at.
 func TestCampaignMeasuresAnAnnouncedSaleAndAnUnannouncedOne(t *testing.T) {
+	onlyInLongRuns(t)
 	r := measured(t, "campaign", "--seconds", "1", "--settle", "1", "--rate", "20", "--customers", "400", "--connections", "64")
 	for _, name := range []string{"sale-announced", "sale-unannounced"} {
 		if p := r.Phase(name); p == nil || p.Offered == 0 || p.Offered != r.Phase("sale-announced").Offered {
@@ -122,6 +130,7 @@ func TestCampaignMeasuresAnAnnouncedSaleAndAnUnannouncedOne(t *testing.T) {
 
 // The same confirmations at one node and at three, and bare Raft with the entries that the three wrote.
 func TestReplicatedMeasuresThreeBanks(t *testing.T) {
+	onlyInLongRuns(t)
 	r := measured(t, "replicated", "--seconds", "0.5", "--customers", "1500", "--connections", "32")
 	for _, name := range []string{"confirm-one-node", "confirm-3-coordinators"} {
 		if p := r.Phase(name); p == nil || p.Completed == 0 || p.Failed > 0 {
@@ -170,6 +179,7 @@ func TestThroughputExpressMeasuresDebitsBesideAHelloWorld(t *testing.T) {
 }
 
 func TestWholeDayMakesExactlyItsDebitsAndAuditsThem(t *testing.T) {
+	onlyInLongRuns(t)
 	r := measured(t, "whole-day", "--debits", "1003", "--seconds", "0.5", "--customers", "100", "--connections", "6")
 	if a := r.Audit; a == nil || a.ByMandate != 1003 || a.Debited != 1003 || a.FindingsCount != 0 {
 		t.Errorf("the audit says %+v", a)
@@ -239,6 +249,7 @@ func TestSingleMeasuresARealBank(t *testing.T) {
 // The scenarios beside single, with the real programs and two processes that share the load. What is looked at is what
 // was counted, never how fast it was.
 func TestScenariosMeasureARealBank(t *testing.T) {
+	onlyInLongRuns(t)
 	f := func(phases []string, args ...string) *report.Result {
 		t.Helper()
 		r := measured(t, append(args, "--generators", "2", "--connections", "16")...)
@@ -358,6 +369,7 @@ func TestOverloadMeasuresWhatStandsBeforeTheBank(t *testing.T) {
 // The core slows down, stands still and is far away under the load, with the real programs. What is looked at is the
 // audit, and that the weather came.
 func TestCoreWeatherMeasuresABankThatIsAudited(t *testing.T) {
+	onlyInLongRuns(t)
 	r := measured(t, "core-weather", "--admission", "on", "--seconds", "1", "--customers", "6000", "--pace", "0.01")
 	on := r.Phase("core-weather-on")
 	if on == nil || on.InSLO == 0 || on.Refused == 0 || len(r.Audits) != 1 {
@@ -369,6 +381,7 @@ func TestCoreWeatherMeasuresABankThatIsAudited(t *testing.T) {
 }
 
 func TestTheGeneratorMeasuresItself(t *testing.T) {
+	onlyInLongRuns(t)
 	r := measured(t, "generator", "--seconds", "0.3")
 	if p := r.Phase("generator-16-1"); p == nil || p.Completed == 0 || p.Failed > 0 {
 		t.Errorf("%+v", p)

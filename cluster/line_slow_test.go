@@ -1,4 +1,4 @@
-//go:build !race
+//go:build slow
 
 package cluster
 
@@ -10,25 +10,6 @@ import (
 
 	"netbank/cluster/journal"
 )
-
-func TestPrune_DropsWhatIsPastItsRetention(t *testing.T) {
-	withNode(t, func(t *testing.T, r *testNode) {
-		r.boot()
-		x := r.create()
-		r.confirm(x)
-		unpaid := r.create()
-		time.Sleep(time.Hour / 2) // it expires
-		r.idleFor(PaymentsKept - 150*time.Minute - time.Second)
-		time.Sleep(pruneEvery + time.Second) // the leader prunes, an hour before the retention ends
-		if p, _, _ := r.node.Payment(x.Payment); p.State != journal.StateSettled || p.Receipt || r.state(unpaid) != journal.StateExpired {
-			t.Errorf("before their retention has ended, the payments are %+v and %v", p, r.state(unpaid))
-		}
-		time.Sleep(3 * time.Hour)
-		if p, _, _ := r.node.Payment(x.Payment); p.State != journal.StateSettled || !p.Receipt || r.state(unpaid) != journal.StateNone {
-			t.Errorf("after their retention has ended, the payments are %+v and %v", p, r.state(unpaid))
-		}
-	})
-}
 
 // While the balancers in front of the bank are restarted, nobody can poll. When the first ones could again, the others
 // seemed to have left, and the whole line was called at once.
@@ -217,4 +198,42 @@ func TestLine_ThoseWhoLookedAtALostNodeHaveNotLeft(t *testing.T) {
 	}
 	f(false)
 	f(true)
+}
+
+// People who close the page of the line do not poll again. The leader learns this from all nodes, and does not call
+// them in vain.
+func TestLine_DoesNotWaitForThoseWhoHaveLeft(t *testing.T) {
+	t.Parallel()
+	withLine(t, func(t *testing.T, r *testCluster) {
+		rng := rand.New(rand.NewPCG(5, 6))
+		r.flows(10)
+		time.Sleep(2 * time.Second)
+		r.stands(true)
+		const people, stay = 400, 10
+		var waiting []journal.PaymentID
+		places := map[journal.PaymentID]journal.Millis{}
+		for i := range people {
+			x, n := r.order(), r.somewhere(rng)
+			arrives(t, n, x.Payment)
+			p, ok := r.anyPlace(x.Payment)
+			if !ok {
+				t.Fatal("no place")
+			}
+			if n.Looked(x.Payment, p.At, time.Second); i%(people/stay) == people/stay-1 {
+				waiting, places[x.Payment] = append(waiting, x.Payment), p.At
+			}
+		}
+		began := time.Now()
+		for len(waiting) > 0 && time.Since(began) < time.Minute {
+			for _, id := range waiting {
+				r.somewhere(rng).Looked(id, places[id], time.Second)
+			}
+			time.Sleep(500 * time.Millisecond)
+			waiting = r.takeTurns(rng, waiting, places)
+		}
+		// Ten a second can be served, so all 400 would take 40 seconds; learning from those who do not come, 12.
+		if took := time.Since(began); len(waiting) > 0 || took > 8*time.Second {
+			t.Errorf("%d of %d who stayed have not come in after %v", len(waiting), stay, took)
+		}
+	})
 }

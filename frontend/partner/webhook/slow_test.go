@@ -1,9 +1,11 @@
-//go:build !race
+//go:build slow
 
 package webhook
 
 import (
+	"io"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,6 +66,41 @@ func TestRetryAfterDoesNotEndTheAttemptsBeforeTheirTime(t *testing.T) {
 		}
 		if len(before) > 3 {
 			t.Errorf("%d attempts within 71 hours, although the partner has asked for peace", len(before))
+		}
+	})
+}
+
+// A server that answers, but more slowly than its payments change, had all deliveries of the partner for itself.
+func TestSlowServerDoesNotDelayThePartnersOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutbox(t, hook)
+		twoServers(t, o)
+		var slow, told atomic.Int64
+		stop, _ := run(t, o, roundTrip(func(r *http.Request) (*http.Response, error) {
+			io.Copy(io.Discard, r.Body)
+			if r.URL.Host == "shop.example" {
+				slow.Add(1)
+				time.Sleep(10 * time.Second)
+			} else {
+				told.Add(1)
+			}
+			return status(200), nil
+		}))
+		defer stop()
+		for minute := range 30 {
+			for range 60 {
+				o.change(t, 1, hook)
+				o.change(t, 1, hook)
+				time.Sleep(time.Second)
+			}
+			o.change(t, 1, cashier)
+			time.Sleep(5 * time.Second)
+			if n := told.Load(); n != int64(minute+1) {
+				t.Fatalf("the server that answers at once was told of %d of %d payments", n, minute+1)
+			}
+		}
+		if n := slow.Load(); n < 30*60/10*queueInFlight/2*9/10 {
+			t.Errorf("the slow server was told of only %d payments", n)
 		}
 	})
 }
