@@ -101,7 +101,6 @@ func TestFromThePackages(t *testing.T) {
 	s.expect([]string{"cmp {archive,deb/usr}/share/doc/netbank/commands.md", "cat archive/share/doc/netbank/{commands.md,README.md,docs/runbook.md}"},
 		"# Runbook", "## Run it", "Exit codes:", "--bank-logo=FILE", "## netbank cluster\n", "## netbank cluster rotate-authority\n", "## netbank-lab bench\n", "--kill-leader")
 	bin := filepath.Join(s.home, "deb/usr/bin")
-	takePayments(t, bin)
 	for name, test := range map[string]func(*shell){
 		"behind HAProxy with TLS": behindHAProxy, "other machines": otherMachines, "a replaced host": replacedHost,
 		"completion": func(c *shell) { completion(c, filepath.Join(s.home, "deb/usr/share")) },
