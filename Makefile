@@ -4,7 +4,8 @@ GO ?= go
 TOOL = $(GO) tool -modfile=.ci/tools.mod
 
 # A test file declares its tier with one of these build tags, or has none and runs in process. See CONTRIBUTING.md.
-TAGS = slow,smoke,external,system,browser,strict,compat,benchmarks,simulator,generated,install,systemd
+# No dependency may use one of them, as go-msgpack does "generated", or the product would be compiled again.
+TAGS = slow,smoke,external,system,browser,strict,compat,benchmarks,simulator,codegen,install,systemd
 RELEASES = $(notdir $(wildcard tests/compat/testdata/[0-9]*))
 # The releases from which a running cluster is upgraded: the newest, so that the tests do not grow with each. `make test-long` takes all.
 UPGRADE_FROM := $(shell printf '%s\n' $(RELEASES) | sort -V | tail -n 1)
@@ -134,7 +135,7 @@ lint: go-version
 	$(IDLE) $(TOOL) staticcheck -tags $(TAGS) ./...
 
 generated: build
-	$(call tier,generated)
+	$(call tier,codegen)
 
 # The password hash as it is built for all other machines than linux/amd64.
 purego:

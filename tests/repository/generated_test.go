@@ -1,4 +1,4 @@
-//go:build generated
+//go:build codegen
 
 package repository
 

@@ -1,4 +1,4 @@
-//go:build system && generated
+//go:build system && codegen
 
 package system
 
