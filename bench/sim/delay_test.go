@@ -25,10 +25,10 @@ func statedSale(core congestion.Model, times float64, changes ...Weather) Scenar
 	return s
 }
 
-// changing begins a statedSale at an installed bank.
-func changing(t *testing.T, core congestion.Model, times float64, seed uint64, changes ...Weather) *run {
+// changing begins a statedSale under a policy.
+func changing(t *testing.T, p Policy, core congestion.Model, times float64, seed uint64, changes ...Weather) *run {
 	t.Helper()
-	r, err := prepare(statedSale(core, times, changes...), Installed(), seed)
+	r, err := prepare(statedSale(core, times, changes...), p, seed)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestDelay_AHealthyCoreGetsTheSeatsThatItNeeds(t *testing.T) {
 		t.Helper()
 		for _, core := range []congestion.Model{pool(), narrow(), convoying()} {
 			for _, seed := range sample(1, tuningSeeds(4)...) {
-				r := changing(t, core, 0.5, seed, delayed(delay))
+				r := changing(t, Installed(), core, 0.5, seed, delayed(delay))
 				r.goOn(changeAt + within)
 				paid, limit := r.goOn(time.Minute)
 				if paid < 0.9*statedRate/2 || r.timeouts() > 5 || float64(limit) > statedRate*delay.Seconds() {
@@ -78,7 +78,7 @@ func TestDelay_ItsEndInARushDoesNotFloodTheCore(t *testing.T) {
 	const endsAt = 3 * time.Minute
 	for _, delay := range []time.Duration{2600 * time.Millisecond, 5 * time.Second} {
 		for _, seed := range sample(1, tuningSeeds(4)...) {
-			r := changing(t, narrow(), 1.5, seed, delayed(delay), Weather{At: endsAt, Capacity: 1})
+			r := changing(t, Installed(), narrow(), 1.5, seed, delayed(delay), Weather{At: endsAt, Capacity: 1})
 			_, before := r.goOn(endsAt + time.Second)
 			paid, after := r.goOn(40 * time.Second)
 			if before <= installedSeats || after > 32 || paid < 0.85*statedRate || r.timeouts() > 0 {
@@ -93,10 +93,7 @@ func TestDelay_AnOverloadedCoreIsNotTakenForADelayedOne(t *testing.T) {
 	f := func(core congestion.Model, p Policy) {
 		t.Helper()
 		for _, seed := range sample(2, tuningSeeds(4)...) {
-			r, err := prepare(statedSale(core, 1.5, Weather{At: changeAt, Capacity: 0.05}), p, seed)
-			if err != nil {
-				t.Fatal(err)
-			}
+			r := changing(t, p, core, 1.5, seed, Weather{At: changeAt, Capacity: 0.05})
 			r.goOn(changeAt + 30*time.Second)
 			if _, limit := r.goOn(3 * time.Minute); limit > 32 || r.timeouts() > 30 {
 				t.Errorf("%+v, seed %d: up to %d seats, and %d time-outs", core, seed, limit, r.timeouts())
@@ -115,7 +112,7 @@ func TestDelay_TheAnnouncedWaitFollowsASlowdown(t *testing.T) {
 	t.Parallel()
 	f := func(seats int, times float64, change Weather, carried float64) {
 		t.Helper()
-		r := changing(t, pool(), times, TuningSeed, change)
+		r := changing(t, Installed(), pool(), times, TuningSeed, change)
 		r.stated.Seats = seats
 		r.goOn(changeAt + 25*time.Second)
 		if pace := r.line.pace.PerSecond * goesOn; pace > 1.5*carried || pace < carried/2 {
