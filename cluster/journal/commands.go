@@ -92,14 +92,14 @@ var commandTable = indexByBody(
 	// Admission: the waiting room's line and the concurrency limit.
 	row((*Command).GetArrive, (*Machine).arrive, Version, needsNothing, ofPayment),
 	row((*Command).GetEnter, (*Machine).enter, Version, needsNothing, ofPayment),
-	row((*Command).GetMoveLine, (*Machine).moveLine, Version, needsNothing, noSubject),
+	row((*Command).GetMoveLine, (*Machine).moveLine, Version, moveLineNeeds, noSubject),
 	row((*Command).GetRecordCoreProfile, (*Machine).recordCoreProfile, VersionStatistics, coreProfileNeeds, noSubject),
 	row((*Command).GetRecordSeats, (*Machine).recordSeats, VersionRush, needsNothing, noSubject),
 	row((*Command).GetFindLimit, (*Machine).findLimit, Version, needsNothing, noSubject),
 
 	// Contingency plans and campaigns.
-	row((*Command).GetPutPlan, (*Machine).putPlan, VersionStatistics, needsNothing, noSubject),
-	row((*Command).GetActivatePlan, (*Machine).activatePlan, VersionStatistics, requestNeeds, noSubject),
+	row((*Command).GetPutPlan, (*Machine).putPlan, VersionStatistics, putPlanNeeds, noSubject),
+	row((*Command).GetActivatePlan, (*Machine).activatePlan, VersionStatistics, activatePlanNeeds, noSubject),
 	row((*Command).GetApprovePlan, (*Machine).approvePlan, VersionStatistics, approvalNeeds, noSubject),
 	row((*Command).GetDeactivatePlan, (*Machine).deactivatePlan, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetNoticeCampaign, (*Machine).noticeCampaign, VersionStatistics, campaignNeeds, noSubject),

@@ -50,7 +50,7 @@ func (m *Machine) express(c *command.Express, out *Result) {
 	case c.ExpiresMs != 0 && Millis(c.ExpiresMs) <= m.timeOfDay: // FindByKey may have promised that there will be none
 		out.Verdict = NotAllowed
 	default:
-		out.Verdict = m.roomFor(partner)
+		out.Verdict = m.roomFor(partner, KindDebit)
 	}
 	if out.Verdict != Done {
 		return

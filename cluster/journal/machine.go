@@ -90,6 +90,7 @@ type tables struct {
 	policy   *Policy     // immutable; each change replaces it
 	auditLog []Act       // oldest first; entries are never modified
 	line     lineState
+	lanes    []LanePlaces // ordered by lane
 
 	reconciliation reconciliation
 	proposals      []Proposal // oldest first; replaced as a whole

@@ -19,9 +19,6 @@ type openTable struct {
 	granted     int
 	byCustomer  map[CustomerID]uint32 // the newest granted payment of each customer
 	byState     [StateReversing + 1]uint64
-	// The uncalled places of the waiting line, in order; see waiting_line.go.
-	minutes []*lineMinute
-	waiting int
 }
 
 // link holds a slot's position in the derived orders: heap while the payment is received, the others once it is

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"unicode/utf8"
@@ -55,7 +56,7 @@ func (m *Machine) checkCreate(c *command.CreatePayment, kind Kind, r *paymentRec
 		out.Verdict = NotAllowed
 		return nil
 	}
-	if out.Verdict = m.roomFor(partner); out.Verdict != Done {
+	if out.Verdict = m.roomFor(partner, kind); out.Verdict != Done {
 		return nil
 	}
 	return partner
@@ -170,20 +171,36 @@ func appendCreateTexts(to []byte, c *command.CreatePayment) []byte {
 // state.
 const noticesMax = 4
 
+// reserveOf returns a tenth of a limit, rounded up.
+func reserveOf(limit int) int { return (limit + 9) / 10 }
+
+// reservedForOthers reports whether only the reserve of one of the bank's limits is free, and a partner holds more than is left
+// of it. So each further sale takes at most half of the rest.
+func reservedForOthers(own, all, limit int) bool {
+	free := limit - all
+	return free <= reserveOf(limit) && own >= free
+}
+
 // roomFor returns Done if one more payment fits within every limit, including all the notices it may still cause. So a
 // full table only ever refuses new payments, never a change of an existing one. TooMany means that the partner has
 // reached one of its own limits, and Full that all partners together have reached one of theirs.
-func (m *Machine) roomFor(p *partnerRecord) Verdict {
+func (m *Machine) roomFor(p *partnerRecord, kind Kind) Verdict {
 	l := &m.limits
-	most := int(p.OpenPaymentsMax)
-	if most == 0 {
-		most = l.PartnerOpen
+	openMax := cmp.Or(int(p.OpenPaymentsMax), l.PartnerOpen)
+	partnerNoticesMax := l.PartnerNotices
+	if m.line.fair && kind.Express() { // payments whose customers were turned away stay open, and must not stop debits
+		openMax += reserveOf(openMax)
+		partnerNoticesMax += reserveOf(partnerNoticesMax)
 	}
 	open, stored := m.open.len(), m.Retention().StoredMax
+	notices := int(m.outbox) + noticesMax*open
+	partnerNotices := int(p.outbox) + noticesMax*p.open
 	switch {
-	case p.open >= most || int(p.outbox)+noticesMax*(p.open+1) > l.PartnerNotices:
+	case p.open >= openMax || partnerNotices+noticesMax > partnerNoticesMax:
 		return TooMany
-	case open >= l.OpenPayments || int(m.outbox)+noticesMax*(open+1) > l.Notices,
+	case m.line.fair && !kind.Express() && reservedForOthers(p.open, open, l.OpenPayments),
+		m.line.fair && reservedForOthers(partnerNotices, notices, l.Notices),
+		open >= l.OpenPayments || notices+noticesMax > l.Notices,
 		m.storedTotal() >= stored || m.idempotency >= max(stored, uint64(l.Stored)):
 		return Full
 	}

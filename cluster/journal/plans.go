@@ -58,6 +58,7 @@ type Plan struct {
 	Level         uint32              // the least level
 	Workers       uint32              // the least number of workers
 	Advice        Advice
+	LineWaitMax   Millis
 }
 
 // Outage reports whether the plan stops payments in both channels.
@@ -91,6 +92,8 @@ func (p *Plan) Check(l *Limits) error {
 		return fmt.Errorf("level is %d; choose normal, reserve or emergency", p.Level)
 	case p.Workers > uint32(l.Nodes):
 		return fmt.Errorf("workers is %d; at most %d are possible", p.Workers, l.Nodes)
+	case !lineWaitFits(p.LineWaitMax):
+		return fmt.Errorf("lineWaitMaxSeconds is %d; choose %d to %d", p.LineWaitMax/second, LineWaitLeast/second, LineWaitMost/second)
 	case p.Advice > AdviceFull:
 		return fmt.Errorf("advice is %d; choose open, busy, prefer-mandate or full", p.Advice)
 	}
@@ -115,6 +118,7 @@ func (p *Plan) Over(base Policy) Policy {
 		}
 	}
 	base.RedirectShare, base.Weights = cmp.Or(p.RedirectShare, base.RedirectShare), mergeWeights(base.Weights, p.Weights)
+	base.LineWaitMax = cmp.Or(p.LineWaitMax, base.LineWaitMax)
 	return base
 }
 
@@ -129,6 +133,7 @@ func mergeWeights(base, over []Weight) []Weight {
 func (p *Plan) Message() *command.Plan {
 	c := &command.Plan{
 		Name: p.Name, Description: p.Description, RedirectShare: uint32(p.RedirectShare), Level: p.Level, Workers: p.Workers, Advice: uint32(p.Advice),
+		LineWaitMaxMs: uint32(p.LineWaitMax),
 	}
 	for class, share := range p.Shares {
 		c.Shares = append(c.Shares, uint32(share))
@@ -159,7 +164,18 @@ func (m *Machine) planOf(c *command.Plan) (p Plan, ok bool) {
 	for _, w := range c.Weights {
 		p.Weights = append(p.Weights, Weight{PartnerID(w.GetPartner()), w.GetHundredths()})
 	}
+	if m.version >= VersionLanes {
+		p.LineWaitMax = Millis(c.LineWaitMaxMs)
+	}
 	return p, p.Check(&m.limits) == nil
+}
+
+// version returns the first version that can read the plan.
+func (p *Plan) version() uint32 {
+	if p.LineWaitMax != 0 {
+		return VersionLanes
+	}
+	return VersionStatistics
 }
 
 // Activation puts a plan in force for a time. It has its own copy, so a later change of the plan does not touch it.
@@ -185,6 +201,7 @@ func (m *Machine) putPlan(c *command.PutPlan, out *Result) {
 	case !known && len(m.schedule.Plans) >= PlansMax:
 		out.Verdict = TooMany
 	default:
+		m.needs(plan.version())
 		s, verb := m.editSchedule(), VerbPlanPut
 		s.Fence = m.numberAfter(s.Fence)
 		switch s.Plans = slices.Clone(s.Plans); {
@@ -215,6 +232,7 @@ func (m *Machine) activatePlan(c *command.ActivatePlan, out *Result) {
 	if out.Verdict != Done {
 		return
 	}
+	m.needs(plan.version())
 	m.supersede(VerbPlan)
 	s := m.editSchedule()
 	s.Fence = m.numberAfter(s.Fence)

@@ -27,6 +27,9 @@ const (
 	// RedirectShareMin and RedirectShareMax bound the redirect share, in thousandths of the core's capacity.
 	RedirectShareMin = 50
 	RedirectShareMax = 950
+	// LineWaitLeast and LineWaitMost bound the longest wait in line that operators can set.
+	LineWaitLeast = minute
+	LineWaitMost  = 24 * hour
 )
 
 // Policy is what operators have set for the gate at run time. It is immutable: each change creates a new one with the
@@ -45,6 +48,8 @@ type Policy struct {
 	RedirectShare uint16
 	// CoreCapacity is how many payments a second the core can do according to an operator; 0 means that none says.
 	CoreCapacity uint32
+	// LineWaitMax is the longest expected wait for which a customer may join the line; 0 means any.
+	LineWaitMax Millis
 	// Weights are the weights of the partners whose weight is not 1, ordered by partner.
 	Weights  []Weight
 	Reason   string
@@ -65,9 +70,14 @@ func (m *Machine) putPolicy(c *command.PutPolicy, out *Result) {
 	switch {
 	case !ok || !m.redirectShareFits(c.RedirectShare) || m.statedBy(c) > CapacityMax || !m.signed(c.Reason, c.Operator) || !readable(c.Detail, 1, m.limits.ReasonRunes):
 		out.Verdict = BadCommand
+	case !lineWaitFits(m.lineWaitMaxBy(c)):
+		out.Verdict = BadCommand
 	case c.Fence != m.policy.Version:
 		out.Verdict = NotAllowed
 	default:
+		if m.lineWaitMaxBy(c) != 0 { // also if it is only stored as a request
+			m.needs(VersionLanes)
+		}
 		act := Act{Verb: VerbPolicy, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: strings.Clone(c.Detail)}
 		if c.RaisesSeats && m.version >= VersionSafeguards && m.awaitApproval(&act, out) {
 			if out.Verdict == Done {
@@ -86,9 +96,22 @@ func (m *Machine) putPolicy(c *command.PutPolicy, out *Result) {
 		if next.CoreCapacity = m.statedBy(c); next.CoreCapacity > 0 {
 			m.needs(VersionStatistics)
 		}
+		next.LineWaitMax = m.lineWaitMaxBy(c)
 		m.policy = next
 		m.audit(act)
 	}
+}
+
+// lineWaitMaxBy returns the longest wait that a command leads to.
+func (m *Machine) lineWaitMaxBy(c *command.PutPolicy) Millis {
+	if c.LineWaitMaxMs == nil || m.version < VersionLanes {
+		return m.policy.LineWaitMax
+	}
+	return Millis(*c.LineWaitMaxMs)
+}
+
+func lineWaitFits(wait Millis) bool {
+	return wait == 0 || wait >= LineWaitLeast && wait <= LineWaitMost
 }
 
 // redirectShareFits reports whether a command's redirect share is absent or within its bounds. Batches of earlier
@@ -179,4 +202,16 @@ func (t *tables) readRedirectShare(p *parser) bool {
 	once := t.policy.RedirectShare == 0
 	t.policy.RedirectShare = uint16(p.atMost(RedirectShareMax))
 	return once && t.policy.RedirectShare >= RedirectShareMin && t.policy.Version > 0 && t.newest >= VersionMandates
+}
+
+func writeLineWaitMax(w *snapshotWriter, policy *Policy) {
+	if policy.LineWaitMax != 0 {
+		w.record(kindLineWaitMax, binary.AppendUvarint(nil, uint64(policy.LineWaitMax)))
+	}
+}
+
+func (t *tables) readLineWaitMax(p *parser) bool {
+	once := t.policy.LineWaitMax == 0
+	t.policy.LineWaitMax = Millis(p.atMost(uint64(LineWaitMost)))
+	return once && t.policy.LineWaitMax >= LineWaitLeast && t.policy.Version > 0 && t.newest >= VersionLanes
 }

@@ -38,12 +38,13 @@ type paymentRecord struct {
 
 // extension is what recordFormatKinds adds. It is zero for a redirect payment without refunds or a host's reference that is not a receipt yet.
 type extension struct {
-	parent   PaymentID
-	refunded int64
-	host     hostReference
-	kind     Kind
-	receipt  bool
-	refused  bool // the bank has refused its customer; of received payments only
+	parent    PaymentID
+	refunded  int64
+	host      hostReference
+	kind      Kind
+	receipt   bool
+	refused   bool // the bank has refused its customer; of received payments only
+	preferred bool // its place is in the preferred lane
 
 	contradicted        bool   // see Payment.Contradicted
 	contradictedRefunds uint32 // how many of its refunds are
@@ -229,6 +230,7 @@ func appendRecord(to []byte, r *paymentRecord, text []byte) []byte {
 	}
 	if format == recordFormatKinds {
 		flags := bit(r.receipt) | bit(r.refused)<<1 | bit(r.host != hostReference{})<<2 | bit(r.contradicted)<<3 | bit(r.contradictedRefunds > 0)<<4
+		flags |= bit(r.preferred) << 5
 		to = binary.AppendUvarint(append(to, byte(r.kind), flags), uint64(r.refunded))
 		if r.contradictedRefunds > 0 {
 			to = binary.AppendUvarint(to, uint64(r.contradictedRefunds))
@@ -291,7 +293,8 @@ func readRecord(b []byte) (r paymentRecord, text []byte, ok bool) {
 	}
 	if format == recordFormatKinds {
 		r.kind = Kind(p.atMost(uint64(KindMandate)))
-		flags := p.atMost(31)
+		flags := p.atMost(63)
+		r.preferred = flags&32 != 0
 		r.receipt, r.refused, r.refunded = flags&1 != 0, flags&2 != 0, int64(p.atMost(uint64(r.minor)))
 		if r.contradicted = flags&8 != 0; flags&16 != 0 {
 			r.contradictedRefunds = uint32(p.atMost(math.MaxUint32))
@@ -308,7 +311,7 @@ func readRecord(b []byte) (r paymentRecord, text []byte, ok bool) {
 			t.bytes(parentWireChars)
 		}
 	}
-	ok = format == r.format() && (r.place == 0 || r.state == StateReceived && r.place.at() > 0) &&
+	ok = format == r.format() && (r.place == 0 && !r.preferred || r.state == StateReceived && r.place.at() > 0) &&
 		!p.bad && len(p.rest) == 0 && !t.bad && len(t.rest) == 0 &&
 		r.state >= StateReceived && r.state <= StateReversing && r.reason <= lastReason
 	return r, text, ok

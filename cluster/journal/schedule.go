@@ -164,14 +164,21 @@ func (s *Schedule) write(w *snapshotWriter) {
 	}
 }
 
+// planHasLineWait is a flag in the byte of a plan's advice. The longest wait then follows the weights.
+const planHasLineWait = 1 << 6
+
 func appendPlan(to []byte, p *Plan) []byte {
 	to = appendText(appendText(to, p.Name), p.Description)
 	for class, share := range p.Shares {
 		to = appendUints(to, uint64(share), uint64(bit(p.HasShare[class])), uint64(bit(p.Closed[class])))
 	}
-	to = appendUints(to, uint64(p.RedirectShare), uint64(p.Level), uint64(p.Workers), uint64(p.Advice), uint64(len(p.Weights)))
+	advice := byte(p.Advice) | planHasLineWait*bit(p.LineWaitMax != 0)
+	to = appendUints(to, uint64(p.RedirectShare), uint64(p.Level), uint64(p.Workers), uint64(advice), uint64(len(p.Weights)))
 	for _, w := range p.Weights {
 		to = appendUints(to, uint64(w.Partner), uint64(w.Hundredths))
+	}
+	if p.LineWaitMax != 0 {
+		to = appendUints(to, uint64(p.LineWaitMax))
 	}
 	return to
 }
@@ -184,6 +191,11 @@ func (p *parser) plan() (plan Plan) {
 	plan.RedirectShare, plan.Level, plan.Workers, plan.Advice = uint16(p.atMost(ShareWhole)), p.uint32(), p.uint32(), Advice(p.byte())
 	for left := p.atMost(WeightsMax); left > 0 && !p.bad; left-- {
 		plan.Weights = append(plan.Weights, Weight{PartnerID(p.uint32()), p.uint32()})
+	}
+	if plan.Advice&planHasLineWait != 0 {
+		plan.Advice &^= planHasLineWait
+		plan.LineWaitMax = p.millis()
+		p.bad = p.bad || plan.LineWaitMax == 0
 	}
 	limits := DefaultLimits()
 	p.bad = p.bad || plan.Check(&limits) != nil

@@ -28,8 +28,8 @@ const (
 	// by authenticator codes, 6 no closed contradictions, 7 no blocked customers, 8 no guesses at codes by message, 9
 	// nothing that a batch of VersionCores has written, 10 nothing of VersionMandates, 11 nothing of VersionStatistics,
 	// 12 nothing of VersionSignIn, 13 no typing time, 14 nothing of VersionSecurity, 15 nothing of VersionArchive,
-	// and 16 nothing of VersionRush.
-	snapshotVersion = 17
+	// 16 nothing of VersionRush, and 17 nothing of VersionLanes.
+	snapshotVersion = 18
 	frameMax        = 64 << 10 // the largest contents of a frame
 	snapshotRecord  = 64 << 10 // the longest record
 )
@@ -94,6 +94,12 @@ const (
 	kindBookTotal
 )
 
+// The records of the fair line and of the longest wait, since version 18.
+const (
+	kindLanes = iota + 100
+	kindLineWaitMax
+)
+
 // placeOf returns the rank of a kind in a snapshot.
 func placeOf(kind byte) int {
 	if kind == kindEnd {
@@ -122,6 +128,7 @@ type Live struct {
 	policy         *Policy
 	auditLog       []Act
 	line           lineState
+	lanes          []laneWatermark
 	limit          uint32
 	newest         uint32
 	reconciliation reconciliation
@@ -161,6 +168,7 @@ func (m *Machine) view() *Live {
 	for _, p := range m.partners {
 		l.partners = append(l.partners, *p)
 	}
+	l.lanes = m.laneWatermarks()
 	l.book = m.book
 	l.book.totals = slices.Clone(m.book.totals)
 	return l
@@ -276,6 +284,8 @@ func (l *Live) write(w *snapshotWriter, byTOTP []countedTOTP) {
 	l.bankLimits.write(w)
 	l.spending.write(w)
 	l.book.write(w)
+	l.writeLanes(w)
+	writeLineWaitMax(w, l.policy)
 	w.record(kindEnd, nil)
 }
 

@@ -216,6 +216,10 @@ func (t *tables) read(r *snapshotReader) {
 			ok = t.readOldHashes(&p) && ok
 		case kindBankLimit, kindSpendingDay, kindSpending:
 			ok = t.readLimits(kind, &p) && ok
+		case kindLanes:
+			ok = t.readLanes(&p) && ok
+		case kindLineWaitMax:
+			ok = t.readLineWaitMax(&p) && ok
 		case kindEnd:
 			ok = t.requestsMatch() && t.enqueueAll() && t.enlistAll(granted) && t.outboxAddsUp() && ok
 		default:

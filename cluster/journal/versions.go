@@ -35,7 +35,8 @@ const (
 	VersionUptime     = 24 // retention counts only the time in which the bank has run
 	VersionSafeguards = 25 // approvals of imports hold per record; lost payments count as in doubt
 	VersionResend     = 26 // a one-time code is sent again; one that was right does not count against CodesPerHour
-	VersionNewest     = VersionResend
+	VersionLanes      = 27 // the fair line with its lanes and reserves; the longest wait
+	VersionNewest     = VersionLanes
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
@@ -377,8 +378,31 @@ func decideRequestNeeds(c *command.DecideRequest) versions {
 	return effectiveFrom(VersionNewest)
 }
 
+func moveLineNeeds(c *command.MoveLine) versions {
+	if c != nil && (c.Fair != nil || len(c.Lanes) > 0) {
+		return knownFrom(VersionLanes)
+	}
+	return firstVersion
+}
+
+func putPlanNeeds(c *command.PutPlan) versions {
+	if c.GetPlan().GetLineWaitMaxMs() != 0 {
+		return knownFrom(VersionLanes)
+	}
+	return firstVersion
+}
+
+func activatePlanNeeds(c *command.ActivatePlan) versions {
+	if c.GetPlan().GetLineWaitMaxMs() != 0 {
+		return knownFrom(VersionLanes)
+	}
+	return requestNeeds(c)
+}
+
 func putPolicyNeeds(c *command.PutPolicy) versions {
 	switch {
+	case c != nil && c.LineWaitMaxMs != nil:
+		return knownFrom(VersionLanes)
 	case c.GetRaisesSeats():
 		return knownFrom(VersionSafeguards)
 	case c != nil && c.CoreCapacity != nil:

@@ -1,8 +1,10 @@
 package journal
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
+	"sort"
 
 	"netbank/cluster/journal/command"
 )
@@ -11,6 +13,7 @@ import (
 const (
 	// HeadStart is how far before the customer's first visit a place may lie. Places are ordered by the payment's
 	// creation, so a payment created long before the visit would otherwise overtake those whose customers came at once.
+	// A fair line gives no head start, which would lead past the watermark of a quiet lane.
 	HeadStart = minute
 	// PassIdle is how long a flow that was let in can come in again without taking another turn. After that it needs a
 	// new turn, but keeps its place.
@@ -24,14 +27,16 @@ type Line struct {
 	Waiting   int    // places that have not been called yet
 	Called    uint64 // places called since the journal began
 	Entered   uint64 // turns taken by called places since the journal began
+	Fair      bool   // each partner has its own lanes, and the limits on payments have reserves
 }
 
 // Place is a payment's place in the waiting line.
 type Place struct {
-	At      Millis // the place's time; the line is served in this order
-	Ahead   int    // exact number of uncalled places before it
+	At      Millis // the place's time; its lane is served in this order
+	Ahead   int    // exact number of uncalled places before it in its lane
 	Called  bool   // whether it may enter
 	Entered Millis // when it entered, to the second; 0 if it has not
+	Lane    LineLane
 }
 
 // packedPlace is a place as stored with a payment. The upper 44 bits hold its time, which suffices until the year 2527.
@@ -71,6 +76,8 @@ type lineState struct {
 	watermark Millis
 	called    uint64
 	entered   uint64
+	fair      bool
+	waiting   int // uncalled places of all lanes; no snapshot has this number
 }
 
 // arrive gives a payment its place when its customer first comes while there is a line. The payment keeps this place
@@ -86,15 +93,25 @@ func (m *Machine) arrive(c *command.Arrive, out *Result) {
 	case r.place != 0:
 		m.answer(Done, out)
 	default:
-		r.place = newPackedPlace(max(r.created, m.now-HeadStart))
-		m.open.cells.edit(m.found.slot).place = r.place
-		if r.place.at() < m.line.watermark {
+		m.assignPlace(r, c.Preferred)
+		*m.open.cells.edit(m.found.slot) = *r
+		if m.called(r) {
 			m.line.called++
 		} else {
-			m.open.enqueue(m.found.slot, r.place.at())
+			m.enqueue(r)
 		}
 		m.answer(Done, out)
 	}
+}
+
+func (m *Machine) assignPlace(r *paymentRecord, preferred bool) {
+	if !m.line.fair {
+		r.place = newPackedPlace(max(r.created, m.now-HeadStart))
+		return
+	}
+	// A partner's two lanes take turns, so the preferred one is no advantage while it is the longer.
+	r.preferred = preferred && m.LanePlaces(LineLane{r.partner, true}).Len() <= m.LanePlaces(LineLane{r.partner, false}).Len()
+	r.place = newPackedPlace(max(m.now, m.LanePlaces(m.laneOf(r)).watermark))
 }
 
 // enter lets a flow in whose turn has come (FairLine). Entering again within PassIdle takes no second turn.
@@ -108,7 +125,7 @@ func (m *Machine) enter(c *command.Enter, out *Result) {
 	}
 	r := &m.found.rec
 	switch {
-	case r.state != StateReceived || r.expires <= m.now || m.line.closed && (r.place == 0 || r.place.at() >= m.line.watermark):
+	case r.state != StateReceived || r.expires <= m.now || m.line.closed && (r.place == 0 || !m.called(r)):
 		m.answer(NotAllowed, out)
 	case !m.line.closed || r.place.entered() != 0 && m.now-r.place.entered() < PassIdle:
 		m.answer(Done, out)
@@ -137,25 +154,28 @@ func (m *Machine) enterVisitor(since Millis, out *Result) {
 // moveLine opens or closes the line, or calls all places before a given time. Only the leader of the entry's own term
 // may do this, because it knows how much load the core can carry.
 func (m *Machine) moveLine(c *command.MoveLine, out *Result) {
-	to := Millis(c.GetWatermarkMs())
+	impossible := func(at int64) bool { return at < 0 || Millis(at) > placeAtMax }
 	switch {
-	case to < 0 || to > placeAtMax:
+	case impossible(c.GetWatermarkMs()),
+		m.line.fair && slices.ContainsFunc(c.GetLanes(), func(l *command.MoveLane) bool { return impossible(l.GetWatermarkMs()) }):
 		out.Verdict = BadCommand
 	case !m.termHolds:
 		out.Verdict = StaleTerm
 	default:
-		m.line.closed = c.GetClosed()
-		if to > m.line.watermark {
-			m.line.watermark = to
-			m.line.called += uint64(m.open.callBefore(to))
+		if c != nil && c.Fair != nil && m.version >= VersionLanes && !m.line.closed {
+			m.setFair(*c.Fair)
 		}
-		m.line.watermark = max(m.line.watermark, 1) // from now on, there has been a line
+		m.line.closed = c.GetClosed()
+		m.callAllBefore(max(Millis(c.GetWatermarkMs()), 1)) // from now on, there has been a line
+		if m.line.fair {
+			m.moveLanes(c.GetLanes())
+		}
 	}
 }
 
 // Line returns the state of the waiting line.
 func (m *Machine) Line() Line {
-	return Line{m.line.closed, m.line.watermark, m.open.waiting, m.line.called, m.line.entered}
+	return Line{m.line.closed, m.line.watermark, m.line.waiting, m.line.called, m.line.entered, m.line.fair}
 }
 
 // Place returns a payment's place in the line, or false if it has none.
@@ -164,182 +184,38 @@ func (m *Machine) Place(id PaymentID) (Place, bool) {
 	if !ok || m.open.cells.at(slot).place == 0 {
 		return Place{}, false
 	}
-	s := m.open.cells.at(slot).place
-	p := Place{At: s.at(), Called: s.at() < m.line.watermark, Entered: s.entered()}
-	if !p.Called {
-		p.Ahead = m.open.ahead(p.At)
-	}
-	return p, true
+	r := m.open.cells.at(slot)
+	lane := m.LanePlaces(m.laneOf(r))
+	at := r.place.at()
+	return Place{At: at, Ahead: lane.Ahead(at), Called: at < lane.watermark, Entered: r.place.entered(), Lane: lane.id}, true
 }
 
-// Ahead returns the number of uncalled places before a time.
-func (m *Machine) Ahead(at Millis) int { return m.open.ahead(at) }
+// Ahead returns the number of uncalled places before a time, in all lanes.
+func (m *Machine) Ahead(at Millis) (n int) {
+	for _, lane := range m.lanes {
+		n += lane.Ahead(at)
+	}
+	return n
+}
 
 // WatermarkFor returns the smallest watermark that calls n more places, or all of them if there are fewer. It calls
 // more than n only if several places share the same millisecond. If n is not positive or nobody waits, it returns the
 // present watermark.
 func (m *Machine) WatermarkFor(n int) Millis {
-	if n <= 0 || m.open.waiting == 0 {
-		return m.line.watermark
-	}
-	return m.open.nth(n) + 1
-}
-
-// Uncalled places are counted in buckets of 100 ms, and the buckets in minutes. The places of a bucket form a list, which
-// uses links that a received payment does not need otherwise, so a place costs only the eight bytes of its packedPlace.
-// No answer depends on the order within a list.
-const (
-	lineBucket  = 100 * Millis(1)
-	minuteTotal = int(minute / lineBucket)
-)
-
-// lineMinute holds the places of one minute.
-type lineMinute struct {
-	start Millis
-	total int
-	count [minuteTotal]uint32
-	first [minuteTotal]uint32 // slot of the first payment in each bucket's list
-}
-
-func bucketOf(at Millis) (start Millis, bucket int) {
-	return at - at%minute, int(at % minute / lineBucket)
-}
-
-// minuteAt returns the index of a minute, or where to insert it.
-func (t *openTable) minuteAt(start Millis) (int, bool) {
-	return slices.BinarySearchFunc(t.minutes, start, func(m *lineMinute, start Millis) int { return int(m.start - start) })
-}
-
-// enqueue adds a received payment to the uncalled places.
-func (t *openTable) enqueue(slot uint32, at Millis) {
-	start, b := bucketOf(at)
-	i, ok := t.minuteAt(start)
-	if !ok {
-		t.minutes = slices.Insert(t.minutes, i, &lineMinute{start: start})
-	}
-	m := t.minutes[i]
-	l := &t.links[slot]
-	l.before, l.after = 0, m.first[b]
-	if l.after != 0 {
-		t.links[l.after].before = slot
-	}
-	m.first[b] = slot
-	m.count[b]++
-	m.total++
-	t.waiting++
-}
-
-// dequeue removes an uncalled place.
-func (t *openTable) dequeue(slot uint32, at Millis) {
-	start, b := bucketOf(at)
-	i, ok := t.minuteAt(start)
-	if !ok {
-		return
-	}
-	m := t.minutes[i]
-	l := &t.links[slot]
-	if l.before == 0 {
-		m.first[b] = l.after
-	} else {
-		t.links[l.before].after = l.after
-	}
-	if l.after != 0 {
-		t.links[l.after].before = l.before
-	}
-	l.before, l.after = 0, 0
-	m.count[b]--
-	m.total--
-	t.waiting--
-	if m.total == 0 {
-		t.minutes = slices.Delete(t.minutes, i, i+1)
-	}
-}
-
-// ahead counts the uncalled places before at.
-func (t *openTable) ahead(at Millis) (n int) {
-	start, b := bucketOf(at)
-	for _, m := range t.minutes {
-		if m.start > start {
-			break
-		}
-		if m.start < start {
-			n += m.total
-			continue
-		}
-		for _, count := range m.count[:b] {
-			n += int(count)
-		}
-		for slot := m.first[b]; slot != 0; slot = t.links[slot].after {
-			if t.cells.at(slot).place.at() < at {
-				n++
-			}
-		}
-	}
-	return n
-}
-
-// nth returns the time of the nth uncalled place, counted from 1, or of the last one if there are fewer.
-func (t *openTable) nth(n int) Millis {
-	n = min(n, t.waiting)
-	for _, m := range t.minutes {
-		if n > m.total {
-			n -= m.total
-			continue
-		}
-		for b, count := range m.count {
-			if n > int(count) {
-				n -= int(count)
-				continue
-			}
-			places := make([]Millis, 0, count)
-			for slot := m.first[b]; slot != 0; slot = t.links[slot].after {
-				places = append(places, t.cells.at(slot).place.at())
-			}
-			slices.Sort(places)
-			return places[n-1]
-		}
-	}
-	return 0
-}
-
-// callBefore removes all uncalled places before a time and returns their number. It visits single places only in the
-// minute of that time. Earlier minutes are dropped whole: the stale links of their payments are never read again.
-func (t *openTable) callBefore(at Millis) int {
-	was := t.waiting
-	start, _ := bucketOf(at)
-	for len(t.minutes) > 0 && t.minutes[0].start < start {
-		t.waiting -= t.minutes[0].total
-		t.minutes = slices.Delete(t.minutes, 0, 1)
-	}
-	if len(t.minutes) == 0 || t.minutes[0].start != start {
-		return was - t.waiting
-	}
-	first := t.minutes[0]
-	for b := range first.first {
-		if start+Millis(b)*lineBucket >= at {
-			break
-		}
-		for slot := first.first[b]; slot != 0; {
-			next := t.links[slot].after
-			if place := t.cells.at(slot).place.at(); place < at {
-				t.dequeue(slot, place)
-			}
-			slot = next
-		}
-	}
-	return was - t.waiting
+	n = min(n, m.line.waiting)
+	from := m.line.watermark
+	return from + Millis(sort.Search(int(m.lineEnd()-from), func(i int) bool { return m.Ahead(from+Millis(i)) >= n }))
 }
 
 // leaveLine removes the place of a payment that is leaving the state received.
 func (m *Machine) leaveLine() {
-	f := &m.found
-	if f.rec.place == 0 {
-		return
+	r := &m.found.rec
+	if r.place != 0 && !m.called(r) {
+		m.ensureLane(m.laneOf(r)).places.remove(r.place.at())
+		m.line.waiting--
 	}
-	if f.rec.place.at() >= m.line.watermark {
-		m.open.dequeue(f.slot, f.rec.place.at())
-	}
-	f.rec.place = 0
+	r.place = 0
+	r.preferred = false
 }
 
 // write writes nothing if there never was a line, so that earlier versions can read the snapshot.
@@ -368,14 +244,15 @@ func (t *tables) readLine(p *parser) bool {
 
 // enqueueAll restores the uncalled places after the payments were read from a snapshot.
 func (t *tables) enqueueAll() bool {
+	var uncalled []*paymentRecord
 	for slot := uint32(1); slot <= t.open.cells.used; slot++ {
-		s := t.open.cells.at(slot).place
-		if s != 0 && t.line.watermark == 0 {
-			return false // without a line there can be no places
-		}
-		if s != 0 && s.at() >= t.line.watermark {
-			t.open.enqueue(slot, s.at())
+		if r := t.open.cells.at(slot); r.place != 0 && !t.called(r) {
+			uncalled = append(uncalled, r)
 		}
 	}
-	return true
+	slices.SortFunc(uncalled, func(a, b *paymentRecord) int { return cmp.Compare(a.place, b.place) }) // so that each is only appended
+	for _, r := range uncalled {
+		t.enqueue(r)
+	}
+	return len(uncalled) == 0 || t.line.watermark != 0 // without a line there can be no places
 }

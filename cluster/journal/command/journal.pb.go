@@ -7295,6 +7295,7 @@ func (x *NoteArchive) GetLocation() uint64 {
 type Arrive struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	PaymentId     []byte                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
+	Preferred     bool                   `protobuf:"varint,2,opt,name=preferred,proto3" json:"preferred,omitempty"` // the customer is known to be of a better tier; ignored unless the line is fair
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7334,6 +7335,13 @@ func (x *Arrive) GetPaymentId() []byte {
 		return x.PaymentId
 	}
 	return nil
+}
+
+func (x *Arrive) GetPreferred() bool {
+	if x != nil {
+		return x.Preferred
+	}
+	return false
 }
 
 // Enter lets in a customer who has been called. Without a payment, it lets in a visitor with a ticket; only old
@@ -7393,9 +7401,12 @@ func (x *Enter) GetSinceMs() int64 {
 // MoveLine opens or closes the waiting line, and calls everybody whose place is before the watermark. It is void if the
 // entry has another term than the batch.
 type MoveLine struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Closed        bool                   `protobuf:"varint,1,opt,name=closed,proto3" json:"closed,omitempty"`
-	WatermarkMs   int64                  `protobuf:"varint,2,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"` // ignored if it is below the present one
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Closed      bool                   `protobuf:"varint,1,opt,name=closed,proto3" json:"closed,omitempty"`
+	WatermarkMs int64                  `protobuf:"varint,2,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"` // ignored if it is below the present one
+	// Turns the lanes and the reserves on or off. It is ignored if the line was closed before. Since version 27.
+	Fair          *bool       `protobuf:"varint,3,opt,name=fair,proto3,oneof" json:"fair,omitempty"`
+	Lanes         []*MoveLane `protobuf:"bytes,4,rep,name=lanes,proto3" json:"lanes,omitempty"` // since version 27
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7444,6 +7455,81 @@ func (x *MoveLine) GetWatermarkMs() int64 {
 	return 0
 }
 
+func (x *MoveLine) GetFair() bool {
+	if x != nil && x.Fair != nil {
+		return *x.Fair
+	}
+	return false
+}
+
+func (x *MoveLine) GetLanes() []*MoveLane {
+	if x != nil {
+		return x.Lanes
+	}
+	return nil
+}
+
+// MoveLane calls the places of one lane that lie before the watermark.
+type MoveLane struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Partner       uint32                 `protobuf:"varint,1,opt,name=partner,proto3" json:"partner,omitempty"`
+	Preferred     bool                   `protobuf:"varint,2,opt,name=preferred,proto3" json:"preferred,omitempty"`
+	WatermarkMs   int64                  `protobuf:"varint,3,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MoveLane) Reset() {
+	*x = MoveLane{}
+	mi := &file_journal_proto_msgTypes[71]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MoveLane) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MoveLane) ProtoMessage() {}
+
+func (x *MoveLane) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[71]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MoveLane.ProtoReflect.Descriptor instead.
+func (*MoveLane) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{71}
+}
+
+func (x *MoveLane) GetPartner() uint32 {
+	if x != nil {
+		return x.Partner
+	}
+	return 0
+}
+
+func (x *MoveLane) GetPreferred() bool {
+	if x != nil {
+		return x.Preferred
+	}
+	return false
+}
+
+func (x *MoveLane) GetWatermarkMs() int64 {
+	if x != nil {
+		return x.WatermarkMs
+	}
+	return 0
+}
+
 // FindLimit records with how many calls inside the core works best, as the leader has found out, so that the next
 // leader can begin there. It is void if the entry has another term than the batch.
 type FindLimit struct {
@@ -7455,7 +7541,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7467,7 +7553,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7480,7 +7566,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -7506,7 +7592,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7518,7 +7604,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7531,7 +7617,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -7574,7 +7660,7 @@ type RecordSeats struct {
 
 func (x *RecordSeats) Reset() {
 	*x = RecordSeats{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7586,7 +7672,7 @@ func (x *RecordSeats) String() string {
 func (*RecordSeats) ProtoMessage() {}
 
 func (x *RecordSeats) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7599,7 +7685,7 @@ func (x *RecordSeats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordSeats.ProtoReflect.Descriptor instead.
 func (*RecordSeats) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RecordSeats) GetLatencyMs() uint32 {
@@ -7635,14 +7721,17 @@ type PutPolicy struct {
 	CoreCapacity *uint32 `protobuf:"varint,10,opt,name=core_capacity,json=coreCapacity,proto3,oneof" json:"core_capacity,omitempty"`
 	// The change may lead to more seats, and so needs a second operator while approval is on. The journal cannot tell,
 	// because seats also follow from the nodes' settings. Since version 25.
-	RaisesSeats   bool `protobuf:"varint,11,opt,name=raises_seats,json=raisesSeats,proto3" json:"raises_seats,omitempty"`
+	RaisesSeats bool `protobuf:"varint,11,opt,name=raises_seats,json=raisesSeats,proto3" json:"raises_seats,omitempty"`
+	// The longest wait for which a customer may join the line; 0 clears it, and without the field the present value stays.
+	// Since version 27.
+	LineWaitMaxMs *uint32 `protobuf:"varint,12,opt,name=line_wait_max_ms,json=lineWaitMaxMs,proto3,oneof" json:"line_wait_max_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7654,7 +7743,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7667,7 +7756,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -7747,6 +7836,13 @@ func (x *PutPolicy) GetRaisesSeats() bool {
 	return false
 }
 
+func (x *PutPolicy) GetLineWaitMaxMs() uint32 {
+	if x != nil && x.LineWaitMaxMs != nil {
+		return *x.LineWaitMaxMs
+	}
+	return 0
+}
+
 // Weight is a partner's share of a class, relative to the shares of the other partners.
 type Weight struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7758,7 +7854,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7770,7 +7866,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7783,7 +7879,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -7815,7 +7911,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7827,7 +7923,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7840,7 +7936,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -7896,7 +7992,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7908,7 +8004,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7921,7 +8017,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -8002,7 +8098,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8014,7 +8110,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8027,7 +8123,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -8114,7 +8210,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8126,7 +8222,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8139,7 +8235,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -8190,7 +8286,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8202,7 +8298,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8215,7 +8311,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -8256,7 +8352,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8268,7 +8364,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8281,7 +8377,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -8352,7 +8448,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8364,7 +8460,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8377,7 +8473,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -8436,7 +8532,7 @@ type CloseManyContradictions struct {
 
 func (x *CloseManyContradictions) Reset() {
 	*x = CloseManyContradictions{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8448,7 +8544,7 @@ func (x *CloseManyContradictions) String() string {
 func (*CloseManyContradictions) ProtoMessage() {}
 
 func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8461,7 +8557,7 @@ func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseManyContradictions.ProtoReflect.Descriptor instead.
 func (*CloseManyContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *CloseManyContradictions) GetUntilMs() int64 {
@@ -8511,7 +8607,7 @@ type ReleaseHold struct {
 
 func (x *ReleaseHold) Reset() {
 	*x = ReleaseHold{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8523,7 +8619,7 @@ func (x *ReleaseHold) String() string {
 func (*ReleaseHold) ProtoMessage() {}
 
 func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8536,7 +8632,7 @@ func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseHold.ProtoReflect.Descriptor instead.
 func (*ReleaseHold) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ReleaseHold) GetReason() string {
@@ -8577,7 +8673,7 @@ type ResolveLost struct {
 
 func (x *ResolveLost) Reset() {
 	*x = ResolveLost{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8589,7 +8685,7 @@ func (x *ResolveLost) String() string {
 func (*ResolveLost) ProtoMessage() {}
 
 func (x *ResolveLost) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8602,7 +8698,7 @@ func (x *ResolveLost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveLost.ProtoReflect.Descriptor instead.
 func (*ResolveLost) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ResolveLost) GetPaymentIds() [][]byte {
@@ -8674,7 +8770,7 @@ type LostPayment struct {
 
 func (x *LostPayment) Reset() {
 	*x = LostPayment{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8686,7 +8782,7 @@ func (x *LostPayment) String() string {
 func (*LostPayment) ProtoMessage() {}
 
 func (x *LostPayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8699,7 +8795,7 @@ func (x *LostPayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostPayment.ProtoReflect.Descriptor instead.
 func (*LostPayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *LostPayment) GetBooking() *Difference {
@@ -8744,7 +8840,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8756,7 +8852,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8769,7 +8865,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Coverage) GetFromMs() int64 {
@@ -8824,7 +8920,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8836,7 +8932,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8849,7 +8945,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -8896,7 +8992,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8908,7 +9004,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8921,7 +9017,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -8982,7 +9078,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8994,7 +9090,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9007,7 +9103,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -9074,7 +9170,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9086,7 +9182,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9099,7 +9195,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -9157,7 +9253,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9169,7 +9265,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9182,7 +9278,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -9229,7 +9325,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9241,7 +9337,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9254,7 +9350,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -9310,7 +9406,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9322,7 +9418,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9335,7 +9431,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *BlockList) GetBlocks() []*ListedBlock {
@@ -9367,7 +9463,7 @@ type ListedBlock struct {
 
 func (x *ListedBlock) Reset() {
 	*x = ListedBlock{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9379,7 +9475,7 @@ func (x *ListedBlock) String() string {
 func (*ListedBlock) ProtoMessage() {}
 
 func (x *ListedBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9392,7 +9488,7 @@ func (x *ListedBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedBlock.ProtoReflect.Descriptor instead.
 func (*ListedBlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ListedBlock) GetNumber() uint64 {
@@ -9450,7 +9546,7 @@ type RemoveCustomer struct {
 
 func (x *RemoveCustomer) Reset() {
 	*x = RemoveCustomer{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9462,7 +9558,7 @@ func (x *RemoveCustomer) String() string {
 func (*RemoveCustomer) ProtoMessage() {}
 
 func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9475,7 +9571,7 @@ func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveCustomer.ProtoReflect.Descriptor instead.
 func (*RemoveCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RemoveCustomer) GetCustomer() uint64 {
@@ -9518,7 +9614,7 @@ type ReadmitCustomer struct {
 
 func (x *ReadmitCustomer) Reset() {
 	*x = ReadmitCustomer{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9530,7 +9626,7 @@ func (x *ReadmitCustomer) String() string {
 func (*ReadmitCustomer) ProtoMessage() {}
 
 func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9543,7 +9639,7 @@ func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitCustomer.ProtoReflect.Descriptor instead.
 func (*ReadmitCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ReadmitCustomer) GetCustomer() uint64 {
@@ -9589,7 +9685,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9601,7 +9697,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9614,7 +9710,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -9721,7 +9817,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9733,7 +9829,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9746,7 +9842,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -9794,7 +9890,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9806,7 +9902,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9819,7 +9915,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -9875,7 +9971,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9887,7 +9983,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9900,7 +9996,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -9942,7 +10038,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9954,7 +10050,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9967,7 +10063,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -10045,7 +10141,7 @@ type AllowImport struct {
 
 func (x *AllowImport) Reset() {
 	*x = AllowImport{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10057,7 +10153,7 @@ func (x *AllowImport) String() string {
 func (*AllowImport) ProtoMessage() {}
 
 func (x *AllowImport) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10070,7 +10166,7 @@ func (x *AllowImport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowImport.ProtoReflect.Descriptor instead.
 func (*AllowImport) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *AllowImport) GetFile() []byte {
@@ -10107,7 +10203,7 @@ type ImportMandates struct {
 
 func (x *ImportMandates) Reset() {
 	*x = ImportMandates{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10119,7 +10215,7 @@ func (x *ImportMandates) String() string {
 func (*ImportMandates) ProtoMessage() {}
 
 func (x *ImportMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10132,7 +10228,7 @@ func (x *ImportMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMandates.ProtoReflect.Descriptor instead.
 func (*ImportMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ImportMandates) GetFile() []byte {
@@ -10187,7 +10283,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10199,7 +10295,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10212,7 +10308,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Agreement) GetNumber() string {
@@ -10325,7 +10421,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10337,7 +10433,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10350,7 +10446,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -10389,7 +10485,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10401,7 +10497,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10414,7 +10510,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{107}
+	return file_journal_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -10468,7 +10564,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10480,7 +10576,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10493,7 +10589,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{108}
+	return file_journal_proto_rawDescGZIP(), []int{109}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -10520,7 +10616,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10532,7 +10628,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10545,7 +10641,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{109}
+	return file_journal_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -10664,7 +10760,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10676,7 +10772,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10689,7 +10785,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{110}
+	return file_journal_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -10762,7 +10858,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10774,7 +10870,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10787,7 +10883,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{111}
+	return file_journal_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -10837,7 +10933,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10849,7 +10945,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10862,7 +10958,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{112}
+	return file_journal_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -10907,7 +11003,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10919,7 +11015,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10932,7 +11028,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{113}
+	return file_journal_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -10982,14 +11078,15 @@ type Plan struct {
 	Weights       []*Weight              `protobuf:"bytes,7,rep,name=weights,proto3" json:"weights,omitempty"`
 	Level         uint32                 `protobuf:"varint,8,opt,name=level,proto3" json:"level,omitempty"`
 	Workers       uint32                 `protobuf:"varint,9,opt,name=workers,proto3" json:"workers,omitempty"`
-	Advice        uint32                 `protobuf:"varint,10,opt,name=advice,proto3" json:"advice,omitempty"` // journal.Advice
+	Advice        uint32                 `protobuf:"varint,10,opt,name=advice,proto3" json:"advice,omitempty"`                                        // journal.Advice
+	LineWaitMaxMs uint32                 `protobuf:"varint,11,opt,name=line_wait_max_ms,json=lineWaitMaxMs,proto3" json:"line_wait_max_ms,omitempty"` // since version 27
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11001,7 +11098,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11014,7 +11111,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{114}
+	return file_journal_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Plan) GetName() string {
@@ -11087,6 +11184,13 @@ func (x *Plan) GetAdvice() uint32 {
 	return 0
 }
 
+func (x *Plan) GetLineWaitMaxMs() uint32 {
+	if x != nil {
+		return x.LineWaitMaxMs
+	}
+	return 0
+}
+
 // PutPlan stores a plan, or replaces the one with the same name.
 type PutPlan struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11100,7 +11204,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11112,7 +11216,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11125,7 +11229,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{115}
+	return file_journal_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -11172,7 +11276,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11184,7 +11288,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11197,7 +11301,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{116}
+	return file_journal_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -11260,7 +11364,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11272,7 +11376,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11285,7 +11389,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{117}
+	return file_journal_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -11314,7 +11418,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11326,7 +11430,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11339,7 +11443,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{118}
+	return file_journal_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -11380,7 +11484,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11392,7 +11496,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11405,7 +11509,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{119}
+	return file_journal_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -11474,7 +11578,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[120]
+	mi := &file_journal_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11486,7 +11590,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[120]
+	mi := &file_journal_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11499,7 +11603,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{120}
+	return file_journal_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -11529,7 +11633,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[121]
+	mi := &file_journal_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11541,7 +11645,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[121]
+	mi := &file_journal_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11554,7 +11658,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{121}
+	return file_journal_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -11598,7 +11702,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[122]
+	mi := &file_journal_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11610,7 +11714,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[122]
+	mi := &file_journal_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11623,7 +11727,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{122}
+	return file_journal_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -11667,7 +11771,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[123]
+	mi := &file_journal_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11679,7 +11783,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[123]
+	mi := &file_journal_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11692,7 +11796,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{123}
+	return file_journal_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -11734,7 +11838,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[124]
+	mi := &file_journal_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11746,7 +11850,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[124]
+	mi := &file_journal_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11759,7 +11863,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{124}
+	return file_journal_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -11787,7 +11891,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[125]
+	mi := &file_journal_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11799,7 +11903,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[125]
+	mi := &file_journal_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11812,7 +11916,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{125}
+	return file_journal_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -11842,7 +11946,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[126]
+	mi := &file_journal_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11854,7 +11958,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[126]
+	mi := &file_journal_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11867,7 +11971,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{126}
+	return file_journal_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -11921,7 +12025,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[127]
+	mi := &file_journal_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11933,7 +12037,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[127]
+	mi := &file_journal_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11946,7 +12050,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{127}
+	return file_journal_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -12564,17 +12668,25 @@ const file_journal_proto_rawDesc = "" +
 	"\vNoteArchive\x12\x1d\n" +
 	"\n" +
 	"journal_id\x18\x01 \x01(\x06R\tjournalId\x12\x1a\n" +
-	"\blocation\x18\x02 \x01(\x06R\blocation\"'\n" +
+	"\blocation\x18\x02 \x01(\x06R\blocation\"E\n" +
 	"\x06Arrive\x12\x1d\n" +
 	"\n" +
-	"payment_id\x18\x01 \x01(\fR\tpaymentId\"A\n" +
+	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x1c\n" +
+	"\tpreferred\x18\x02 \x01(\bR\tpreferred\"A\n" +
 	"\x05Enter\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x19\n" +
-	"\bsince_ms\x18\x02 \x01(\x03R\asinceMs\"E\n" +
+	"\bsince_ms\x18\x02 \x01(\x03R\asinceMs\"\x98\x01\n" +
 	"\bMoveLine\x12\x16\n" +
 	"\x06closed\x18\x01 \x01(\bR\x06closed\x12!\n" +
-	"\fwatermark_ms\x18\x02 \x01(\x03R\vwatermarkMs\"!\n" +
+	"\fwatermark_ms\x18\x02 \x01(\x03R\vwatermarkMs\x12\x17\n" +
+	"\x04fair\x18\x03 \x01(\bH\x00R\x04fair\x88\x01\x01\x12/\n" +
+	"\x05lanes\x18\x04 \x03(\v2\x19.netbank.journal.MoveLaneR\x05lanesB\a\n" +
+	"\x05_fair\"e\n" +
+	"\bMoveLane\x12\x18\n" +
+	"\apartner\x18\x01 \x01(\rR\apartner\x12\x1c\n" +
+	"\tpreferred\x18\x02 \x01(\bR\tpreferred\x12!\n" +
+	"\fwatermark_ms\x18\x03 \x01(\x03R\vwatermarkMs\"!\n" +
 	"\tFindLimit\x12\x14\n" +
 	"\x05seats\x18\x01 \x01(\rR\x05seats\"p\n" +
 	"\x11RecordCoreProfile\x12\x14\n" +
@@ -12585,7 +12697,7 @@ const file_journal_proto_rawDesc = "" +
 	"\vRecordSeats\x12\x1d\n" +
 	"\n" +
 	"latency_ms\x18\x01 \x01(\rR\tlatencyMs\x12\x10\n" +
-	"\x03max\x18\x02 \x01(\rR\x03max\"\xec\x02\n" +
+	"\x03max\x18\x02 \x01(\rR\x03max\"\xaf\x03\n" +
 	"\tPutPolicy\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x16\n" +
 	"\x06shares\x18\x02 \x03(\rR\x06shares\x12\x16\n" +
@@ -12598,8 +12710,10 @@ const file_journal_proto_rawDesc = "" +
 	"\x0eredirect_share\x18\t \x01(\rR\rredirectShare\x12(\n" +
 	"\rcore_capacity\x18\n" +
 	" \x01(\rH\x00R\fcoreCapacity\x88\x01\x01\x12!\n" +
-	"\fraises_seats\x18\v \x01(\bR\vraisesSeatsB\x10\n" +
-	"\x0e_core_capacity\"B\n" +
+	"\fraises_seats\x18\v \x01(\bR\vraisesSeats\x12,\n" +
+	"\x10line_wait_max_ms\x18\f \x01(\rH\x01R\rlineWaitMaxMs\x88\x01\x01B\x10\n" +
+	"\x0e_core_capacityB\x13\n" +
+	"\x11_line_wait_max_ms\"B\n" +
 	"\x06Weight\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x1e\n" +
 	"\n" +
@@ -12916,7 +13030,7 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"stored_max\x18\x03 \x01(\x04R\tstoredMax\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x05 \x01(\tR\boperator\"\xab\x02\n" +
+	"\boperator\x18\x05 \x01(\tR\boperator\"\xd4\x02\n" +
 	"\x04Plan\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x16\n" +
@@ -12928,7 +13042,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x05level\x18\b \x01(\rR\x05level\x12\x18\n" +
 	"\aworkers\x18\t \x01(\rR\aworkers\x12\x16\n" +
 	"\x06advice\x18\n" +
-	" \x01(\rR\x06advice\"|\n" +
+	" \x01(\rR\x06advice\x12'\n" +
+	"\x10line_wait_max_ms\x18\v \x01(\rR\rlineWaitMaxMs\"|\n" +
 	"\aPutPlan\x12)\n" +
 	"\x04plan\x18\x01 \x01(\v2\x15.netbank.journal.PlanR\x04plan\x12\x12\n" +
 	"\x04drop\x18\x02 \x01(\bR\x04drop\x12\x16\n" +
@@ -13067,7 +13182,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 128)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 129)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(Person)(0),                     // 1: netbank.journal.Person
@@ -13149,63 +13264,64 @@ var file_journal_proto_goTypes = []any{
 	(*Arrive)(nil),                  // 77: netbank.journal.Arrive
 	(*Enter)(nil),                   // 78: netbank.journal.Enter
 	(*MoveLine)(nil),                // 79: netbank.journal.MoveLine
-	(*FindLimit)(nil),               // 80: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),       // 81: netbank.journal.RecordCoreProfile
-	(*RecordSeats)(nil),             // 82: netbank.journal.RecordSeats
-	(*PutPolicy)(nil),               // 83: netbank.journal.PutPolicy
-	(*Weight)(nil),                  // 84: netbank.journal.Weight
-	(*SendCode)(nil),                // 85: netbank.journal.SendCode
-	(*PutPasskey)(nil),              // 86: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),         // 87: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),             // 88: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),            // 89: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),         // 90: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil),     // 91: netbank.journal.CloseContradictions
-	(*CloseManyContradictions)(nil), // 92: netbank.journal.CloseManyContradictions
-	(*ReleaseHold)(nil),             // 93: netbank.journal.ReleaseHold
-	(*ResolveLost)(nil),             // 94: netbank.journal.ResolveLost
-	(*LostPayment)(nil),             // 95: netbank.journal.LostPayment
-	(*Coverage)(nil),                // 96: netbank.journal.Coverage
-	(*ListDifferences)(nil),         // 97: netbank.journal.ListDifferences
-	(*Difference)(nil),              // 98: netbank.journal.Difference
-	(*Reconciled)(nil),              // 99: netbank.journal.Reconciled
-	(*Resolve)(nil),                 // 100: netbank.journal.Resolve
-	(*ApproveResolution)(nil),       // 101: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),           // 102: netbank.journal.BlockCustomer
-	(*BlockList)(nil),               // 103: netbank.journal.BlockList
-	(*ListedBlock)(nil),             // 104: netbank.journal.ListedBlock
-	(*RemoveCustomer)(nil),          // 105: netbank.journal.RemoveCustomer
-	(*ReadmitCustomer)(nil),         // 106: netbank.journal.ReadmitCustomer
-	(*RecoverCustomer)(nil),         // 107: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 108: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 109: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 110: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 111: netbank.journal.ConsentMandate
-	(*AllowImport)(nil),             // 112: netbank.journal.AllowImport
-	(*ImportMandates)(nil),          // 113: netbank.journal.ImportMandates
-	(*Agreement)(nil),               // 114: netbank.journal.Agreement
-	(*ActivateMandate)(nil),         // 115: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 116: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 117: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 118: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 119: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 120: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 121: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 122: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 123: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 124: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 125: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 126: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 127: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 128: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 129: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 130: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 131: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 132: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 133: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 134: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 135: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 136: netbank.journal.RecordMinute
+	(*MoveLane)(nil),                // 80: netbank.journal.MoveLane
+	(*FindLimit)(nil),               // 81: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),       // 82: netbank.journal.RecordCoreProfile
+	(*RecordSeats)(nil),             // 83: netbank.journal.RecordSeats
+	(*PutPolicy)(nil),               // 84: netbank.journal.PutPolicy
+	(*Weight)(nil),                  // 85: netbank.journal.Weight
+	(*SendCode)(nil),                // 86: netbank.journal.SendCode
+	(*PutPasskey)(nil),              // 87: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),         // 88: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),             // 89: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),            // 90: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),         // 91: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil),     // 92: netbank.journal.CloseContradictions
+	(*CloseManyContradictions)(nil), // 93: netbank.journal.CloseManyContradictions
+	(*ReleaseHold)(nil),             // 94: netbank.journal.ReleaseHold
+	(*ResolveLost)(nil),             // 95: netbank.journal.ResolveLost
+	(*LostPayment)(nil),             // 96: netbank.journal.LostPayment
+	(*Coverage)(nil),                // 97: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 98: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 99: netbank.journal.Difference
+	(*Reconciled)(nil),              // 100: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 101: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 102: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 103: netbank.journal.BlockCustomer
+	(*BlockList)(nil),               // 104: netbank.journal.BlockList
+	(*ListedBlock)(nil),             // 105: netbank.journal.ListedBlock
+	(*RemoveCustomer)(nil),          // 106: netbank.journal.RemoveCustomer
+	(*ReadmitCustomer)(nil),         // 107: netbank.journal.ReadmitCustomer
+	(*RecoverCustomer)(nil),         // 108: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 109: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 110: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 111: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 112: netbank.journal.ConsentMandate
+	(*AllowImport)(nil),             // 113: netbank.journal.AllowImport
+	(*ImportMandates)(nil),          // 114: netbank.journal.ImportMandates
+	(*Agreement)(nil),               // 115: netbank.journal.Agreement
+	(*ActivateMandate)(nil),         // 116: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 117: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 118: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 119: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 120: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 121: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 122: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 123: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 124: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 125: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 126: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 127: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 128: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 129: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 130: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 131: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 132: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 133: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 134: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 135: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 136: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 137: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -13254,67 +13370,67 @@ var file_journal_proto_depIdxs = []int32{
 	74,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
 	77,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
 	78,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	81,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	82,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
+	82,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	83,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
 	79,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	80,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	85,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	86,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	88,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	89,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	90,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	81,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	86,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	87,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	89,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	90,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	91,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
 	43,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
 	44,  // 56: netbank.journal.Command.issue_reset_code:type_name -> netbank.journal.IssueResetCode
 	46,  // 57: netbank.journal.Command.unlock_password:type_name -> netbank.journal.UnlockPassword
 	47,  // 58: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
 	42,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	83,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	91,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	102, // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	107, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	105, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
-	106, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
-	108, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	84,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	92,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	103, // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	108, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	106, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
+	107, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
+	109, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
 	31,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
 	32,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	97,  // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	99,  // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	93,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	94,  // 72: netbank.journal.Command.resolve_lost:type_name -> netbank.journal.ResolveLost
+	98,  // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	100, // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	94,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	95,  // 72: netbank.journal.Command.resolve_lost:type_name -> netbank.journal.ResolveLost
 	26,  // 73: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
-	92,  // 74: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	100, // 75: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	101, // 76: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	109, // 77: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	111, // 78: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	115, // 79: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	112, // 80: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
+	93,  // 74: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	101, // 75: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	102, // 76: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	110, // 77: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	112, // 78: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	116, // 79: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	113, // 80: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
 	18,  // 81: netbank.journal.Command.allow_widening:type_name -> netbank.journal.AllowWidening
 	20,  // 82: netbank.journal.Command.list_widenings:type_name -> netbank.journal.ListWidenings
-	113, // 83: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
-	116, // 84: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	117, // 85: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	118, // 86: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	119, // 87: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	120, // 88: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	122, // 89: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	133, // 90: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	134, // 91: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	136, // 92: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	124, // 93: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	125, // 94: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	126, // 95: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	127, // 96: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	128, // 97: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	130, // 98: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	131, // 99: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	132, // 100: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	114, // 83: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
+	117, // 84: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	118, // 85: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	119, // 86: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	120, // 87: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	121, // 88: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	123, // 89: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	134, // 90: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	135, // 91: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	137, // 92: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	125, // 93: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	126, // 94: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	127, // 95: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	128, // 96: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	129, // 97: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	131, // 98: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	132, // 99: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	133, // 100: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
 	75,  // 101: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
 	76,  // 102: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
 	52,  // 103: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
 	53,  // 104: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
 	48,  // 105: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	87,  // 106: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	88,  // 106: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
 	13,  // 107: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
 	0,   // 108: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
 	15,  // 109: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
@@ -13334,7 +13450,7 @@ var file_journal_proto_depIdxs = []int32{
 	2,   // 123: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
 	37,  // 124: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
 	2,   // 125: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	87,  // 126: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	88,  // 126: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
 	2,   // 127: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
 	28,  // 128: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
 	5,   // 129: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
@@ -13343,32 +13459,33 @@ var file_journal_proto_depIdxs = []int32{
 	6,   // 132: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
 	7,   // 133: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
 	7,   // 134: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	84,  // 135: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	28,  // 136: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	28,  // 137: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	28,  // 138: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	98,  // 139: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
-	98,  // 140: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	98,  // 141: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
-	96,  // 142: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	104, // 143: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
-	8,   // 144: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	24,  // 145: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	110, // 146: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	28,  // 147: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	114, // 148: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
-	28,  // 149: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	121, // 150: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	84,  // 151: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	123, // 152: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	123, // 153: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	129, // 154: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	135, // 155: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	156, // [156:156] is the sub-list for method output_type
-	156, // [156:156] is the sub-list for method input_type
-	156, // [156:156] is the sub-list for extension type_name
-	156, // [156:156] is the sub-list for extension extendee
-	0,   // [0:156] is the sub-list for field type_name
+	80,  // 135: netbank.journal.MoveLine.lanes:type_name -> netbank.journal.MoveLane
+	85,  // 136: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	28,  // 137: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	28,  // 138: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	28,  // 139: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	99,  // 140: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
+	99,  // 141: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	99,  // 142: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
+	97,  // 143: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	105, // 144: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
+	8,   // 145: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	24,  // 146: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	111, // 147: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	28,  // 148: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	115, // 149: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
+	28,  // 150: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	122, // 151: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	85,  // 152: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	124, // 153: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	124, // 154: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	130, // 155: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	136, // 156: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	157, // [157:157] is the sub-list for method output_type
+	157, // [157:157] is the sub-list for method input_type
+	157, // [157:157] is the sub-list for extension type_name
+	157, // [157:157] is the sub-list for extension extendee
+	0,   // [0:157] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -13485,15 +13602,16 @@ func file_journal_proto_init() {
 		(*Command_SignInByPasskey)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[74].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[111].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[70].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[75].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[112].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   128,
+			NumMessages:   129,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
