@@ -21,14 +21,14 @@ const (
 	kindApplied               // how far the leader has applied the journal
 )
 
-// The stages of a call. A caller that gives up changes waiting to withdrawn. The leader changes waiting to offered
+// The stages of a call. A caller that gives up changes pending to withdrawn. The leader changes pending to offered
 // before it does anything that can have an effect. Both use compare-and-swap, so whoever comes second notices, and
 // "nothing was done" is always certain.
 //
 // A call that was sent to the leader on another node is forwarded. It has a stage of its own at that leader, and
 // only that leader, or a later leader by looking in the journal, can say whether anything was done for it.
 const (
-	waiting uint32 = iota
+	pending uint32 = iota
 	offered
 	withdrawn
 	forwarded

@@ -227,12 +227,12 @@ func (l *leader) refuseWaiting(fs *followerSession) {
 	}
 	var theirs []*call
 	for _, c := range l.calls {
-		if c.stage.Load() == waiting && c.class != gate.Resolve && (c.remote == nil && fs == nil || c.remote != nil && c.remote.session == fs) {
+		if c.stage.Load() == pending && c.class != gate.Resolve && (c.remote == nil && fs == nil || c.remote != nil && c.remote.session == fs) {
 			theirs = append(theirs, c)
 		}
 	}
 	for _, c := range theirs {
-		if c.stage.Load() != waiting || l.awaitsConnection(c) {
+		if c.stage.Load() != pending || l.awaitsConnection(c) {
 			continue
 		}
 		delete(l.calls, c.ticket)

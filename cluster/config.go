@@ -226,6 +226,9 @@ type Config struct {
 	// Line turns the waiting room on: new flows wait in a line when more arrive than can be served. Without it they are
 	// let in, and refused where capacity is exhausted. The setting of the leading node counts.
 	Line bool
+	// FairLine gives each partner its own lanes in the line, and the limits on payments their reserves. The leader records
+	// its setting in the journal as soon as the line is open and all nodes are upgraded.
+	FairLine bool
 	// Statistics makes the journal count payments once this node leads, and makes this node report its refusals.
 	Statistics bool
 	// SignIns returns how many passwords this node can check per second, or 0 if unknown. It must not block. nil means

@@ -110,7 +110,7 @@ func (n *Node) changesBefore(p *journal.Payment, over <-chan time.Time) bool {
 // Ahead of it are all that wait, less those that came later. That ignores tiers and partners, but needs no search.
 func (l *leader) expectedWait(c *call) time.Duration {
 	ahead := 0
-	if c.stage.Load() == waiting {
+	if c.stage.Load() == pending {
 		ahead = l.gate.Snapshot().QueuedBy[gate.Confirm] - int(l.arrivals-c.arrival)
 	}
 	wait, known := l.gate.QueueWait(ahead)
@@ -131,7 +131,7 @@ func (l *leader) dropIfVoid(c *call) bool {
 		return false
 	}
 	p := l.paymentOf(c)
-	if !c.ungranted(&p) || !c.stage.CompareAndSwap(waiting, offered) {
+	if !c.ungranted(&p) || !c.stage.CompareAndSwap(pending, offered) {
 		return false
 	}
 	c.result = journal.Result{Verdict: verdict, Payment: p, Access: access}
@@ -190,7 +190,7 @@ func (l *leader) dropIfCodeWaits(c *call) bool {
 	if first := l.waitsWithCode(x.GetCustomer(), x.GetFactor(), x.GetFactorStep()); first == nil || first.payment == c.payment {
 		return false
 	}
-	if l.stillUngranted(c) && c.stage.CompareAndSwap(waiting, offered) {
+	if l.stillUngranted(c) && c.stage.CompareAndSwap(pending, offered) {
 		c.result = journal.Result{Verdict: journal.FactorUsed, Payment: l.paymentOf(c)}
 		c.finish()
 	}

@@ -89,7 +89,7 @@ func TestWithdraw_CallThatMovesAtTheSameMomentIsWithdrawn(t *testing.T) {
 			moves.Go(func() {
 				close(moving)
 				for range 1 << 20 {
-					if !c.stage.CompareAndSwap(forwarded, waiting) || !c.stage.CompareAndSwap(waiting, forwarded) {
+					if !c.stage.CompareAndSwap(forwarded, pending) || !c.stage.CompareAndSwap(pending, forwarded) {
 						return
 					}
 				}

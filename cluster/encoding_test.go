@@ -41,13 +41,15 @@ func TestEveryRecordSurvivesEncoding(t *testing.T) {
 		rate, wait := rapid.Float64Range(0, signInsMax), rapid.Int64Range(0, gate.WaitKnownMax.Milliseconds())
 		l.Pace.PerSecond, l.Pace.Then = rate.Draw(t, "now"), rate.Draw(t, "then")
 		l.Pace.SlowFor = time.Duration(wait.Draw(t, "slow")) * time.Millisecond
+		l.WaitMax = time.Duration(wait.Draw(t, "longest")) * time.Millisecond
+		l.Lanes = nil // see TestLanesSurviveEncoding
 		var last gate.Turn
 		for i := range l.Pace.Turns { // in ascending order
 			turn := &l.Pace.Turns[i]
 			turn.Ahead, turn.After = last.Ahead+1+turn.Ahead&math.MaxUint16, last.After+time.Duration(wait.Draw(t, "after"))*time.Millisecond
 			last = *turn
 		}
-		got, err := decodeLine(encodeLine(l))
+		got, err := decodeLine(encodeLine(l), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -112,11 +112,11 @@ func (l *leader) forward(c *call) {
 		return // its caller was told ErrUnknown
 	}
 	full := !c.queued && l.forwarder.room() <= 0 || c.kind == kindAuthorise && l.n.executors.Load() >= ExecutorsMax
-	if full && !c.internal && c.stage.Load() == waiting {
+	if full && !c.internal && c.stage.Load() == pending {
 		l.parkWithDuplicates(c, true)
 		return
 	}
-	if !c.stage.CompareAndSwap(waiting, forwarded) && c.stage.Load() == withdrawn {
+	if !c.stage.CompareAndSwap(pending, forwarded) && c.stage.Load() == withdrawn {
 		l.abandon(c)
 		return
 	}
@@ -241,7 +241,7 @@ func (l *leader) disconnectLeader(why error) {
 		switch c.kind {
 		case kindSeat, kindApplied:
 			// An unused seat has no effect on the core, so the call can simply wait again.
-			if c.stage.CompareAndSwap(forwarded, waiting) {
+			if c.stage.CompareAndSwap(forwarded, pending) {
 				l.park(c)
 			}
 		case kindAuthorise:
@@ -292,7 +292,7 @@ func (l *leader) reclaimForwarded(c *call) bool {
 			c.stage.CompareAndSwap(forwarded, offered) // it may have taken effect; repeating the id tells
 			return true
 		}
-		return c.stage.CompareAndSwap(forwarded, waiting)
+		return c.stage.CompareAndSwap(forwarded, pending)
 	}
 	p := l.paymentOf(c)
 	if c.ungranted(&p) {
@@ -302,7 +302,7 @@ func (l *leader) reclaimForwarded(c *call) bool {
 			}
 			return false
 		}
-		return c.stage.CompareAndSwap(forwarded, waiting)
+		return c.stage.CompareAndSwap(forwarded, pending)
 	}
 	c.attach(p)
 	l.rejectLostPermit(p)

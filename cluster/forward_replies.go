@@ -24,7 +24,7 @@ func (l *leader) handleLeaderMessages(link *stream.Link, all []*wire.Message) {
 		case *wire.Message_Levels:
 			l.adoptShedding(body.Levels.GetWords())
 			var line Line
-			if line, err = decodeLine(body.Levels.GetLine()); err == nil {
+			if line, err = decodeLine(body.Levels.GetLine(), l.n.Line().Lanes); err == nil {
 				l.n.lineState.Store(&line)
 			}
 		case *wire.Message_About:

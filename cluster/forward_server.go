@@ -33,7 +33,7 @@ type followerSession struct {
 	flowsTaken     uint64               // part of flows that this leader has counted
 	signIns        float64              // passwords that it reports to be able to check per second
 	steps          nodeSteps            // its password checks and messages
-	presence       *presence            // customers in line who poll there; nil if it has not reported them
+	presence       lanePresence         // customers in line who poll there; nil if it has not reported them
 	presenceAt     gate.Time            // when it last reported them
 	disconnectedAt gate.Time            // when link became nil
 	reported       bool                 // it has reported its calls inside the core
@@ -91,6 +91,7 @@ func (l *leader) acceptFollower(link *stream.Link, peer stream.Identity) (*follo
 		return nil, err
 	}
 	fs.hasHeartbeat = false
+	fs.line = Line{} // the last lanes may have been lost with the old link
 	l.sendShedding(fs, fs.shedding)
 	beat := l.n.heartbeatWithReport(link, l.term)
 	if peer.Role == stream.Coordinator {
@@ -118,7 +119,7 @@ func (l *leader) disconnectFollower(fs *followerSession, why error) {
 	l.n.sessionCount.Add(-1)
 	for id, c := range fs.calls {
 		switch {
-		case c.stage.CompareAndSwap(waiting, withdrawn):
+		case c.stage.CompareAndSwap(pending, withdrawn):
 			delete(fs.calls, id)
 			l.unqueue(c)
 		case c.kind == kindSeat || c.remote.granted:
@@ -264,7 +265,7 @@ func (l *leader) answerAppliedIndex(c *call) {
 	if first := l.confirmations[c.payment.Request()]; first != nil && !l.dropIfVoid(first) {
 		c.confirming, c.queueWait = true, l.expectedWait(first)
 	}
-	if c.stage.CompareAndSwap(waiting, offered) {
+	if c.stage.CompareAndSwap(pending, offered) {
 		c.finish()
 	}
 }
@@ -366,7 +367,7 @@ func (l *leader) handleWithdraw(fs *followerSession, w *wire.Withdraw) {
 			p, _ := l.n.payment(journal.PaymentID(w.Payment))
 			r.Payment = stream.PutPayment(&p)
 		}
-	case c.stage.CompareAndSwap(waiting, withdrawn):
+	case c.stage.CompareAndSwap(pending, withdrawn):
 		delete(fs.calls, w.Id)
 		l.unqueue(c)
 	default:
@@ -530,7 +531,7 @@ func (l *leader) dropRemoteCall(c *call) {
 	if rc := c.remote; rc.session.calls[rc.id] == c {
 		delete(rc.session.calls, rc.id)
 	}
-	c.stage.CompareAndSwap(waiting, withdrawn)
+	c.stage.CompareAndSwap(pending, withdrawn)
 	l.abandon(c)
 }
 
@@ -553,7 +554,7 @@ func (l *leader) closeSessions() {
 		}
 		delete(l.calls, t)
 		switch {
-		case c.stage.CompareAndSwap(waiting, withdrawn):
+		case c.stage.CompareAndSwap(pending, withdrawn):
 			l.abandon(c)
 		case c.kind == kindAuthorise && c.remote.granted:
 			l.detach(c)

@@ -185,7 +185,7 @@ func (l *leader) dispatch(c *call) {
 	if c.stage.Load() == withdrawn {
 		return
 	}
-	if l.closing && !c.internal && c.stage.CompareAndSwap(waiting, withdrawn) {
+	if l.closing && !c.internal && c.stage.CompareAndSwap(pending, withdrawn) {
 		c.fail(ErrClosed)
 		return
 	}
@@ -196,19 +196,19 @@ func (l *leader) dispatch(c *call) {
 	if c.stage.Load() == forwarded && !l.reclaimForwarded(c) || c.onlyInTerm != 0 && c.onlyInTerm != l.term {
 		return
 	}
-	if c.cmd != nil && journal.KindSince(c.cmd) > l.version && c.stage.CompareAndSwap(waiting, offered) {
+	if c.cmd != nil && journal.KindSince(c.cmd) > l.version && c.stage.CompareAndSwap(pending, offered) {
 		c.result.Verdict = journal.VerdictBeforeUpgrade(c.cmd) // a coordinator that is still to be upgraded would stop
 		c.finish()
 		return
 	}
 	switch c.kind {
 	case kindCommand:
-		if l.takesWaitingCode(c.cmd) && c.stage.CompareAndSwap(waiting, offered) {
+		if l.takesWaitingCode(c.cmd) && c.stage.CompareAndSwap(pending, offered) {
 			c.result.Verdict = journal.FactorUsed
 			c.finish()
 			return
 		}
-		if l.holdsCreate(c.cmd) && c.stage.CompareAndSwap(waiting, offered) {
+		if l.holdsCreate(c.cmd) && c.stage.CompareAndSwap(pending, offered) {
 			c.result.Verdict = journal.Held
 			c.finish()
 			return
@@ -272,7 +272,7 @@ func (l *leader) parkAll(c *call) {
 func (l *leader) beginShutdown() {
 	l.closing = true
 	for t, c := range l.calls {
-		if c.stage.CompareAndSwap(waiting, withdrawn) {
+		if c.stage.CompareAndSwap(pending, withdrawn) {
 			c.fail(ErrClosed)
 			if l.gate != nil {
 				l.decide(l.gate.Withdraw(l.now, t, l.decisions[:0]))
@@ -340,7 +340,7 @@ func (l *leader) stepDown() {
 	for c := l.urgent.pop(); c != nil; c = l.urgent.pop() {
 		if c.kind == kindAuthorise { // granted, but in no entry
 			delete(l.calls, c.ticket)
-			c.stage.Store(waiting)
+			c.stage.Store(pending)
 			l.parkAll(c)
 			continue
 		}
@@ -555,7 +555,7 @@ func (l *leader) finishShutdown() {
 	l.sendToLeader(&wire.Message{Body: &wire.Message_Leaving{Leaving: &wire.Leaving{}}})
 	l.disconnectLeader(ErrClosed)
 	for _, c := range l.parked {
-		if c.stage.CompareAndSwap(waiting, withdrawn) {
+		if c.stage.CompareAndSwap(pending, withdrawn) {
 			c.fail(ErrClosed)
 		} else {
 			c.fail(ErrUnknown)

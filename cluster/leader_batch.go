@@ -118,12 +118,12 @@ func (l *leader) mayPack(c *call) bool {
 		if l.now-c.granted < l.n.cfg.SendBy {
 			return true
 		}
-		c.stage.Store(waiting)
+		c.stage.Store(pending)
 		l.release(c.ticket, 0, false)
 		l.refuse(c, gate.TooLate, time.Second)
 		return false
 	}
-	return c.stage.CompareAndSwap(waiting, offered) || c.stage.Load() == offered
+	return c.stage.CompareAndSwap(pending, offered) || c.stage.Load() == offered
 }
 
 // encode encodes the batch without building an intermediate object. Raft owns the buffer afterwards.

@@ -150,7 +150,7 @@ func (l *leader) offerAgain(c *call) {
 		l.release(c.ticket, 0, false)
 		l.abandon(c)
 	}
-	c.stage.CompareAndSwap(offered, waiting)
+	c.stage.CompareAndSwap(offered, pending)
 	l.dispatch(c)
 }
 
@@ -196,7 +196,7 @@ func (l *leader) notSentCommitted(notSent *call) {
 	l.releaseDetached(c.payment, 0, false)
 	if notSent.result.Verdict != journal.Done && c.ungranted(&notSent.result.Payment) {
 		l.abandon(c)
-		if c.stage.CompareAndSwap(offered, waiting) {
+		if c.stage.CompareAndSwap(offered, pending) {
 			l.dispatch(c)
 		}
 		return

@@ -100,8 +100,13 @@ func (l *leader) broadcastShedding() {
 }
 
 func (l *leader) sendShedding(fs *followerSession, shedding [gate.Classes]uint64) {
-	fs.shedding, fs.line = shedding, l.n.Line()
-	fs.send(&wire.Message{Body: &wire.Message_Levels{Levels: &wire.Levels{Words: shedding[:], Line: encodeLine(&fs.line)}}})
+	line := l.n.Line()
+	encoded := encodeLine(&line)
+	if line.Lanes != fs.line.Lanes {
+		encoded.Lanes = l.line.lanes.encoded
+	}
+	fs.shedding, fs.line = shedding, line
+	fs.send(&wire.Message{Body: &wire.Message_Levels{Levels: &wire.Levels{Words: shedding[:], Line: encoded}}})
 }
 
 // adoptShedding adopts the load shedding state from the leader.

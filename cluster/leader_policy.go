@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"time"
 
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
@@ -32,6 +33,8 @@ type Policy struct {
 	CoreCapacity int
 	// AutoCeiling is that of the Config: Seats may be 0.
 	AutoCeiling bool
+	// LineWaitMax is the longest expected wait for which a customer may join the line; 0 allows any.
+	LineWaitMax time.Duration
 }
 
 // roomShare returns the redirect share for the waiting room. The seats that operators guarantee to express debits come
@@ -47,12 +50,17 @@ func (n *Node) PolicyInForce() Policy { return n.PolicyUnder(n.Schedule().Active
 
 // PolicyUnder returns what PolicyInForce would be with another activation, or with none if it is nil.
 func (n *Node) PolicyUnder(a *journal.Activation) Policy {
+	var partners int
+	_ = n.View(func(m *journal.Machine) { partners = m.Counts().Partners })
+	return n.policyAmong(a, partners)
+}
+
+// policyAmong is PolicyUnder for a bank in which so many partners compete, including those with grants.
+func (n *Node) policyAmong(a *journal.Activation, partners int) Policy {
 	p, schedule := n.Policy(), n.Schedule()
 	if a == nil && len(schedule.Grants()) == 0 {
 		return p
 	}
-	var partners int
-	_ = n.View(func(m *journal.Machine) { partners = m.Counts().Partners })
 	set := schedule.Weighted(p.stored(), partners)
 	if a != nil {
 		set = a.Plan.Over(set)
@@ -65,6 +73,7 @@ func (n *Node) PolicyUnder(a *journal.Activation) Policy {
 // stored returns the settings that plans can change, as the journal would hold them.
 func (p *Policy) stored() journal.Policy {
 	set := journal.Policy{Closed: p.Closed, RedirectShare: uint16(math.Round(p.RedirectShare * journal.ShareWhole))}
+	set.LineWaitMax = journal.Millis(p.LineWaitMax.Milliseconds())
 	for class, share := range p.Shares {
 		set.Shares[class] = uint16(math.Round(share * journal.ShareWhole))
 	}
@@ -79,6 +88,7 @@ func (p *Policy) adopt(set *journal.Policy) {
 	if set.RedirectShare != 0 {
 		p.RedirectShare = float64(set.RedirectShare) / journal.ShareWhole
 	}
+	p.LineWaitMax = time.Duration(set.LineWaitMax) * time.Millisecond
 	p.Weights = make(map[uint32]float64, len(set.Weights))
 	for _, w := range set.Weights {
 		p.Weights[uint32(w.Partner)] = float64(w.Hundredths) / journal.WeightUnit
@@ -141,6 +151,7 @@ func (l *leader) adoptPolicy(p Policy) {
 // the gate has to guarantee debits all that the redirect share leaves.
 func (l *leader) applyShares(p Policy) {
 	if room := l.line.room; room != nil {
+		l.line.waitMax = p.LineWaitMax
 		room.SetRedirectShare(p.roomShare())
 		room.SetStatedCapacity(weightDebit * float64(p.CoreCapacity))
 		p.Shares[gate.Express] = 1 - p.roomShare()

@@ -81,7 +81,7 @@ func (l *leader) addDuplicate(first, c *call) {
 		c.attach(p)
 		return
 	}
-	if s := first.stage.Load(); (s == offered || s == forwarded) && !c.stage.CompareAndSwap(waiting, s) && c.stage.Load() != forwarded {
+	if s := first.stage.Load(); (s == offered || s == forwarded) && !c.stage.CompareAndSwap(pending, s) && c.stage.Load() != forwarded {
 		return // its caller has given up
 	}
 	first.duplicates = append(first.duplicates, c)
@@ -91,7 +91,7 @@ func (l *leader) addDuplicate(first, c *call) {
 // told "not charged".
 func (c *call) markDuplicatesOffered() {
 	for _, dup := range c.duplicates {
-		if !dup.stage.CompareAndSwap(waiting, offered) {
+		if !dup.stage.CompareAndSwap(pending, offered) {
 			dup.stage.CompareAndSwap(forwarded, offered)
 		}
 	}
@@ -100,7 +100,7 @@ func (c *call) markDuplicatesOffered() {
 // attach answers a call that followed another one, or came after it, with Attached: its caller waits for the payment's
 // outcome.
 func (c *call) attach(p journal.Payment) {
-	if c.stage.CompareAndSwap(waiting, offered) || c.stage.CompareAndSwap(forwarded, offered) || c.stage.Load() == offered {
+	if c.stage.CompareAndSwap(pending, offered) || c.stage.CompareAndSwap(forwarded, offered) || c.stage.Load() == offered {
 		c.result = journal.Result{Verdict: journal.Attached, Payment: p}
 		c.finish()
 	}
@@ -130,7 +130,7 @@ func (l *leader) decide(decisions []gate.Decision) {
 			l.refuse(c, reason, retryAfter)
 			continue
 		}
-		if !c.stage.CompareAndSwap(waiting, offered) { // its caller has given up
+		if !c.stage.CompareAndSwap(pending, offered) { // its caller has given up
 			delete(l.calls, d.Ticket)
 			decisions = l.gate.Answer(l.now, d.Ticket, 0, false, decisions)
 			l.abandon(c)
@@ -167,7 +167,7 @@ func (l *leader) refuse(c *call, reason gate.Reason, retryAfter time.Duration) {
 		l.abandon(c)
 		return
 	}
-	if c.stage.CompareAndSwap(waiting, withdrawn) {
+	if c.stage.CompareAndSwap(pending, withdrawn) {
 		l.n.metrics.refused(c.class, reason)
 		c.refuse(reason, retryAfter)
 	}
@@ -187,8 +187,8 @@ func (l *leader) abandon(c *call) {
 // resetToWaiting makes a duplicate wait on its own again, after the call that it followed was not granted. If the
 // duplicate itself was sent to another leader, its fate stays uncertain.
 func (c *call) resetToWaiting() {
-	if !c.stage.CompareAndSwap(offered, waiting) && c.id == 0 {
-		c.stage.CompareAndSwap(forwarded, waiting)
+	if !c.stage.CompareAndSwap(offered, pending) && c.id == 0 {
+		c.stage.CompareAndSwap(forwarded, pending)
 	}
 }
 

@@ -1,17 +1,16 @@
 package cluster
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math"
 	"slices"
-	"sync"
 	"time"
 
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/stream"
 	"netbank/cluster/stream/wire"
+	"netbank/internal/waiting"
 )
 
 // Customers leave the waiting room without notice: they close the page, and it stops polling. So each node remembers
@@ -21,9 +20,9 @@ import (
 
 const (
 	// presenceMax is the most customers in line that a node remembers to have polled lately. If more poll, it remembers
-	// every second one, every fourth, and so on.
+	// every second one of the lane that has the most, then every fourth, and so on.
 	presenceMax = 16_384
-	// presencePoints is the most places that a node names in a presence report.
+	// presencePoints is the most places that a node names for a lane in a presence report.
 	presencePoints = 256
 	// presenceEvery is how often each node sends the leader a presence report.
 	presenceEvery = time.Second
@@ -53,143 +52,6 @@ const (
 	peopleMax = 1 << 30
 )
 
-// presenceTracker is what a node knows of the customers in line.
-type presenceTracker struct {
-	mu          sync.Mutex
-	polls       map[journal.PaymentID]poll
-	halved      uint           // how often the remembered part of the customers was halved
-	last        journal.Millis // when somebody polled last
-	outageSince journal.Millis // the last poll before an outage; 0 if there is none
-}
-
-type poll struct {
-	place      journal.Millis
-	until      journal.Millis // when the customer will have polled again, if still present
-	turnedAway bool           // the page polls no more; until is when the payment expires, and its place with it
-}
-
-// Looked records a poll: a customer has asked about a place in line that was not called yet, and will poll again after
-// a time.
-func (n *Node) Looked(id journal.PaymentID, place journal.Millis, again time.Duration) {
-	now := n.clock.now()
-	n.presence.record(id, poll{place: place, until: now + journal.Millis(again.Milliseconds()) + pollSlack}, now)
-}
-
-// TurnedAway records that a customer was told to leave, because the payment would expire too soon after the turn. place is 0
-// unless the customer has one that was not called yet.
-func (n *Node) TurnedAway(id journal.PaymentID, place, expires journal.Millis) {
-	n.presence.record(id, poll{place: place, until: expires, turnedAway: true}, n.clock.now())
-}
-
-func (a *presenceTracker) record(id journal.PaymentID, l poll, now journal.Millis) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.last = max(a.last, now)
-	if l.place == 0 || !a.sampled(id) { // it still shows that customers reach this node
-		return
-	}
-	if a.polls == nil {
-		a.polls = make(map[journal.PaymentID]poll)
-	}
-	a.polls[id] = l
-	for len(a.polls) > presenceMax {
-		a.halved++
-		for id := range a.polls {
-			if !a.sampled(id) {
-				delete(a.polls, id)
-			}
-		}
-	}
-}
-
-// sampled reports whether a customer belongs to the part that is remembered. The last bits of an id are random.
-func (a *presenceTracker) sampled(id journal.PaymentID) bool {
-	return binary.BigEndian.Uint64(id[8:])&(1<<a.halved-1) == 0
-}
-
-// report returns who is still present, and forgets all others. Places before the watermark have been called. During an
-// outage, it returns who was present when somebody polled last.
-func (a *presenceTracker) report(now, watermark journal.Millis) *wire.Attendance {
-	a.mu.Lock()
-	asOf, forgetBefore := now, now-presenceStaleAfter
-	if a.count(now, watermark) >= outageMissedPolls && now-a.last >= outageSilence {
-		a.outageSince, asOf, forgetBefore = a.last, a.last, now-outageMemory
-	}
-	places := make([]journal.Millis, 0, len(a.polls))
-	var turnedAway, asleep []journal.Millis
-	for id, l := range a.polls {
-		switch {
-		case l.until < forgetBefore:
-			delete(a.polls, id)
-		case l.turnedAway:
-			turnedAway = append(turnedAway, l.place)
-		default:
-			places = append(places, l.place)
-			if asOf < now && l.until >= now {
-				asleep = append(asleep, l.place)
-			}
-		}
-	}
-	halved := a.halved
-	if len(a.polls) == 0 {
-		a.halved = 0
-	}
-	a.mu.Unlock()
-
-	present := encodePlaces(places, halved)
-	return &wire.Attendance{
-		AsOfMs: int64(asOf), People: present.People, PlacesMs: present.PlacesMs,
-		TurnedAway: encodePlaces(turnedAway, halved), Asleep: encodePlaces(asleep, halved),
-	}
-}
-
-// encodePlaces sorts the places of a sample that was halved so often, and names at most presencePoints of them.
-func encodePlaces(places []journal.Millis, halved uint) *wire.Places {
-	slices.Sort(places)
-	t := &wire.Places{People: uint32(min(len(places)<<halved, peopleMax)), PlacesMs: make([]uint64, min(len(places), presencePoints))}
-	before := journal.Millis(0)
-	for i := range t.PlacesMs {
-		place := places[(i+1)*len(places)/len(t.PlacesMs)-1]
-		t.PlacesMs[i] = uint64(place - before)
-		before = place
-	}
-	return t
-}
-
-// count forgets the customers who have been called, and those who have missed a poll while others could poll. Whoever
-// could not poll gets some time to do it again. It returns how many others have missed their time.
-func (a *presenceTracker) count(now, watermark journal.Millis) (missed int) {
-	open := a.outageSince != 0 && a.last > a.outageSince // again
-	for id, l := range a.polls {
-		switch {
-		case l.place < watermark, l.until < a.last && !open, l.turnedAway && l.until < now:
-			delete(a.polls, id)
-		case l.until < a.last:
-			l.until = now + journal.Millis(presenceGrace.Milliseconds())
-			a.polls[id] = l
-		case l.until < now:
-			missed++
-		}
-	}
-	if open {
-		a.outageSince = 0
-	}
-	return missed << a.halved
-}
-
-// withPresence adds to a stream's heartbeats who is still present, while there is a line.
-func (n *Node) withPresence(beat func() *wire.Message) func() *wire.Message {
-	var sentAt time.Time
-	return func() *wire.Message {
-		m := beat()
-		if line := n.Line(); line.Closed && time.Since(sentAt) >= presenceEvery {
-			sentAt = time.Now()
-			m.GetHeartbeat().Attendance = n.presence.report(n.clock.now(), line.Watermark)
-		}
-		return m
-	}
-}
-
 // presence is where the customers stand who are still present, as reported by one node or by several.
 type presence struct {
 	asOf   journal.Millis // later places are not included
@@ -202,6 +64,22 @@ type presence struct {
 type point struct {
 	place  journal.Millis
 	people float64
+}
+
+// lanePresence has the presence in some lanes. In all others, everybody counts as present.
+type lanePresence map[journal.LineLane]*presence
+
+func decodeLanePresence(reports []*wire.Attendance) (all lanePresence, err error) {
+	if len(reports) > waiting.LongestMax {
+		return nil, fmt.Errorf("%w: a report of %d lanes; %d are possible", stream.ErrFrame, len(reports), waiting.LongestMax)
+	}
+	all = make(lanePresence, len(reports))
+	for _, w := range reports {
+		if all[decodeLaneID(w)], err = decodePresence(w); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
 }
 
 func decodePresence(w *wire.Attendance) (*presence, error) {
@@ -308,8 +186,8 @@ func (t *presence) place(people float64) (at journal.Millis, ok bool) {
 
 // people returns how many people with uncalled places stand before a place. Everybody who came after the count is
 // present.
-func (t *presence) people(m *journal.Machine, at journal.Millis) float64 {
-	return t.before(min(at, t.asOf)) + float64(max(m.Ahead(at)-m.Ahead(t.asOf), 0))
+func (t *presence) people(lane journal.LanePlaces, at journal.Millis) float64 {
+	return t.before(min(at, t.asOf)) + float64(max(lane.Ahead(at)-lane.Ahead(t.asOf), 0))
 }
 
 // turnedAwayBetween returns how many places from one time to before another are those of customers who were turned away.
@@ -319,21 +197,21 @@ func (t *presence) turnedAwayBetween(from, to journal.Millis) float64 {
 
 // call returns the watermark that calls a number of people who are still present, and how many places it calls whose
 // customers have left. If t is nil, everybody counts as present.
-func (t *presence) call(m *journal.Machine, people int) (to journal.Millis, gone float64) {
+func (t *presence) call(lane journal.LanePlaces, people int) (to journal.Millis, gone float64) {
 	if t == nil {
-		return m.WatermarkFor(people), 0
+		return lane.WatermarkFor(people), 0
 	}
-	watermark := m.Line().Watermark
-	before := t.people(m, watermark)
+	watermark := lane.Watermark()
+	before := t.people(lane, watermark)
 	until := before + float64(people)
 	to, ok := t.place(until)
 	if !ok {
-		to = m.WatermarkFor(m.Ahead(t.asOf) + int(math.Ceil(until-t.before(t.asOf))))
+		to = lane.WatermarkFor(lane.Ahead(t.asOf) + int(math.Ceil(until-t.before(t.asOf))))
 	}
-	to = max(min(to, m.WatermarkFor(skipMax*people+int(t.turnedAwayBetween(watermark, to)))), watermark)
-	called := float64(m.Ahead(to))
+	to = max(min(to, lane.WatermarkFor(skipMax*people+int(t.turnedAwayBetween(watermark, to)))), watermark)
+	called := float64(lane.Ahead(to))
 	// More people than asked for are called if several share a millisecond.
-	return to, called - max(t.people(m, to)-before, (called-t.turnedAwayBetween(watermark, to))/skipMax)
+	return to, called - max(t.people(lane, to)-before, (called-t.turnedAwayBetween(watermark, to))/skipMax)
 }
 
 // inOutage reports whether nearly all customers in line cannot reach the bank. Pages that sleep at a silent node tell nothing:
@@ -373,43 +251,68 @@ func mergeReports(now, watermark journal.Millis, reports, lost []*presence) *pre
 func (l *leader) countPresence(watermark journal.Millis) {
 	lc, now := &l.line, l.n.clock.now()
 	lc.outage = false
-	own, err := decodePresence(l.n.presence.report(now, watermark))
+	line := Line{Watermark: watermark, Lanes: lc.lanes.forecast}
+	own, err := decodeLanePresence(l.n.presence.report(now, &line))
 	if err != nil { // a time beyond the year 2500
 		return
 	}
-	reports, lost := []*presence{own}, slices.Clone(lc.lost)
+	nodes, lost := []lanePresence{own}, slices.Clone(lc.lost)
 	for _, fs := range l.sessions {
 		switch {
 		case fs.link == nil:
 			lost = append(lost, fs.presence)
-		case fs.presence != nil && l.now-fs.presenceAt < presenceReportLifetime:
-			reports = append(reports, fs.presence)
+		case l.now-fs.presenceAt < presenceReportLifetime:
+			nodes = append(nodes, fs.presence)
 		default:
-			lc.presence = nil
-			lc.room.Stand(nil)
-			return
+			nodes = append(nodes, nil)
 		}
 	}
-	if lc.outage = inOutage(now, reports); lc.outage {
+	complete := make(map[journal.LineLane][]*presence) // the lanes that all nodes have reported
+	var all []*presence
+	for id := range own {
+		if reports := reportsOf(id, nodes); !slices.Contains(reports, nil) {
+			complete[id] = reports
+			all = append(all, reports...)
+		}
+	}
+	if lc.outage = inOutage(now, all); lc.outage {
 		return
 	}
-	var groups [gate.GroupsMax]gate.Group
-	n := 0
+	lc.presence = make(lanePresence, len(complete))
+	lc.groups = make(map[journal.LineLane][]gate.Group, len(complete))
 	l.n.log.View(func(m *journal.Machine) {
-		line := m.Line()
-		lc.presence = mergeReports(now, line.Watermark, reports, lost)
-		n = min(line.Waiting, len(groups))
-		from, before, places := line.Watermark, lc.presence.before(line.Watermark), 0
-		for i := range groups[:n] {
-			until := (i + 1) * line.Waiting / n
-			to := m.WatermarkFor(until)
-			people := lc.presence.people(m, to)
-			groups[i] = gate.Group{
-				Age: time.Duration(now-(from+to)/2) * time.Millisecond, Places: until - places, There: people - before,
-				TurnedAway: lc.presence.turnedAwayBetween(from, to),
-			}
-			from, before, places = to, people, until
+		for id, reports := range complete {
+			lane := m.LanePlaces(id)
+			lc.presence[id] = mergeReports(now, lane.Watermark(), reports, reportsOf(id, lost))
+			lc.groups[id] = lc.presence[id].groups(lane, now)
 		}
 	})
-	lc.room.Stand(groups[:n])
+	if line.Lanes == nil { // otherwise forecastLanes adds them up
+		lc.room.Stand(lc.groups[journal.LineLane{}])
+	}
+}
+
+// reportsOf returns each node's report of a lane, or nil for a node that has none.
+func reportsOf(id journal.LineLane, nodes []lanePresence) (reports []*presence) {
+	for _, node := range nodes {
+		reports = append(reports, node[id])
+	}
+	return reports
+}
+
+// groups divides a lane's places into equal groups, the oldest first.
+func (t *presence) groups(lane journal.LanePlaces, now journal.Millis) []gate.Group {
+	groups := make([]gate.Group, min(lane.Len(), gate.GroupsMax))
+	from, before, places := lane.Watermark(), t.before(lane.Watermark()), 0
+	for i := range groups {
+		until := (i + 1) * lane.Len() / len(groups)
+		to := lane.WatermarkFor(until)
+		people := t.people(lane, to)
+		groups[i] = gate.Group{
+			Age: time.Duration(now-(from+to)/2) * time.Millisecond, Places: until - places, There: people - before,
+			TurnedAway: t.turnedAwayBetween(from, to),
+		}
+		from, before, places = to, people, until
+	}
+	return groups
 }

@@ -15,6 +15,9 @@ import (
 	"netbank/cluster/stream/wire"
 )
 
+// onlyLane is that of a line that is not fair.
+var onlyLane journal.LineLane
+
 // payment returns an id whose last bits are as good as random.
 func payment(n int) (id journal.PaymentID) {
 	binary.BigEndian.PutUint64(id[8:], uint64(n+1)*0x9e3779b97f4a7c15>>3)
@@ -23,7 +26,7 @@ func payment(n int) (id journal.PaymentID) {
 
 func (a *presenceTracker) reported(t testing.TB, now, watermark journal.Millis) *presence {
 	t.Helper()
-	present, err := decodePresence(a.report(now, watermark))
+	present, err := decodePresence(a.report(now, &Line{Watermark: watermark})[0])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,12 +44,12 @@ func TestPresence_CountsThoseWhoPollAgain(t *testing.T) {
 	}
 	f(0, 0, 0)
 	for i := range 10 {
-		a.record(payment(i), poll{place: journal.Millis(100 + i), until: 5 * second}, second)
+		a.record(onlyLane, payment(i), poll{place: journal.Millis(100 + i), until: 5 * second}, second)
 	}
-	a.record(payment(3), poll{place: 103, until: 20 * second}, 4*second)
+	a.record(onlyLane, payment(3), poll{place: 103, until: 20 * second}, 4*second)
 	f(4*second, 0, 10)
 	f(6*second, 0, 10) // nobody has polled since, so nobody has missed a poll while others could poll
-	a.record(payment(11), poll{place: 200, until: 20 * second}, 7*second)
+	a.record(onlyLane, payment(11), poll{place: 200, until: 20 * second}, 7*second)
 	f(7*second, 0, 2)
 	f(7*second, 150, 1) // the other was called
 	f(20*second+presenceStaleAfter, 0, 1)
@@ -60,19 +63,19 @@ func TestPresence_WhoeverCouldNotPollHasNotLeft(t *testing.T) {
 		var a presenceTracker
 		const second = journal.Millis(1000)
 		for i := range people {
-			a.record(payment(i), poll{place: journal.Millis(100 + i), until: journal.Millis(3+i%5) * second}, 2*second)
+			a.record(onlyLane, payment(i), poll{place: journal.Millis(100 + i), until: journal.Millis(3+i%5) * second}, 2*second)
 		}
 		now := 2 * second
 		for range outage {
 			now += second
-			a.report(now, 0)
+			a.report(now, &Line{})
 		}
-		a.record(payment(people), poll{place: 1000, until: now + 5*second}, now)
+		a.record(onlyLane, payment(people), poll{place: 1000, until: now + 5*second}, now)
 		if got := a.reported(t, now, 0).before(placeMax); math.Abs(got-float64(want)) > 1e-9 {
 			t.Errorf("%v of %d people are there after %d s in which nobody polled, want %v", got, people+1, outage, want)
 		}
 		now += journal.Millis(presenceGrace.Milliseconds()) + second
-		a.record(payment(people), poll{place: 1000, until: now + 5*second}, now)
+		a.record(onlyLane, payment(people), poll{place: 1000, until: now + 5*second}, now)
 		if got := a.reported(t, now, 0).before(placeMax); got != 1 {
 			t.Errorf("%v people are there long after that, but only one polls", got)
 		}
@@ -86,8 +89,8 @@ func TestPresence_WhoeverCouldNotPollHasNotLeft(t *testing.T) {
 func TestPresence_TheSilenceOfThoseWhoWereTurnedAwayIsNoOutage(t *testing.T) {
 	var a presenceTracker
 	for i := range 100 {
-		a.record(payment(i), poll{place: journal.Millis(100 + i), until: 3000}, 1000)
-		a.record(payment(i), poll{place: journal.Millis(100 + i), until: 20_000, turnedAway: true}, 2000)
+		a.record(onlyLane, payment(i), poll{place: journal.Millis(100 + i), until: 3000}, 1000)
+		a.record(onlyLane, payment(i), poll{place: journal.Millis(100 + i), until: 20_000, turnedAway: true}, 2000)
 	}
 	f := func(now journal.Millis, turnedAway float64) {
 		t.Helper()
@@ -105,10 +108,10 @@ func TestPresence_PagesThatSleepAtASilentNodeAreThere(t *testing.T) {
 	var old, added presenceTracker
 	const people, awake = 1000, 20
 	for i := range people {
-		old.record(payment(i), poll{place: journal.Millis(100 + i), until: 300_000}, 2000)
+		old.record(onlyLane, payment(i), poll{place: journal.Millis(100 + i), until: 300_000}, 2000)
 	}
 	for i := range awake {
-		old.record(payment(i), poll{place: journal.Millis(100 + i), until: 4000}, 2000)
+		old.record(onlyLane, payment(i), poll{place: journal.Millis(100 + i), until: 4000}, 2000)
 	}
 	reports := func(now journal.Millis) []*presence {
 		return []*presence{old.reported(t, now, 0), added.reported(t, now, 0)}
@@ -117,7 +120,7 @@ func TestPresence_PagesThatSleepAtASilentNodeAreThere(t *testing.T) {
 		t.Error("no outage, although no page that woke has reached the bank")
 	}
 	for i := range awake {
-		added.record(payment(i), poll{place: journal.Millis(100 + i), until: 300_000}, 6000)
+		added.record(onlyLane, payment(i), poll{place: journal.Millis(100 + i), until: 300_000}, 6000)
 	}
 	if inOutage(7000, reports(7000)) {
 		t.Error("an outage, although every page that woke has reached the bank")
@@ -146,7 +149,7 @@ func TestLine_PlacesOfThoseWhoWereTurnedAwayTakeNoTurns(t *testing.T) {
 		leader.log.View(func(m *journal.Machine) {
 			line := m.Line()
 			report := worker.presence.reported(t, now, line.Watermark)
-			to, gone := mergeReports(now, line.Watermark, []*presence{report}, nil).call(m, 1)
+			to, gone := mergeReports(now, line.Watermark, []*presence{report}, nil).call(m.LanePlaces(onlyLane), 1)
 			if line.Waiting < 2*skipMax || to <= last.At || math.Round(gone) != float64(line.Waiting) {
 				t.Errorf("one turn passes %d of %d places, and %v count as gone", m.Ahead(to), line.Waiting, gone)
 			}
@@ -158,10 +161,10 @@ func TestEverythingIsBounded_ANodeRemembersAPartOfALargeCrowd(t *testing.T) {
 	var a presenceTracker
 	const people = 10 * presenceMax
 	for i := range people {
-		a.record(payment(i), poll{place: journal.Millis(i), until: 1000}, 0)
+		a.record(onlyLane, payment(i), poll{place: journal.Millis(i), until: 1000}, 0)
 	}
-	if len(a.polls) > presenceMax {
-		t.Errorf("it remembers %d people", len(a.polls))
+	if a.size > presenceMax {
+		t.Errorf("it remembers %d people", a.size)
 	}
 	reports := a.reported(t, 0, 0)
 	if len(reports.points) != presencePoints+1 { // one more says where the first people begin
@@ -172,7 +175,7 @@ func TestEverythingIsBounded_ANodeRemembersAPartOfALargeCrowd(t *testing.T) {
 			t.Errorf("%.0f people stand in the first %v of the line, want about %.0f", got, part, part*people)
 		}
 	}
-	if a.report(0, people); a.halved != 0 { // all have been called
+	if a.report(0, &Line{Watermark: people}); len(a.lanes) != 0 { // all have been called
 		t.Error("of the next crowd it would remember only a part")
 	}
 }
@@ -212,11 +215,11 @@ func TestPresence_OfSeveralNodes(t *testing.T) {
 		places := rapid.SliceOfN(rapid.Int64Range(1, 100_000), 1, 100).Draw(t, "places")
 		for i, place := range places {
 			n := &nodes[rapid.IntRange(0, len(nodes)-1).Draw(t, "node")]
-			n.record(payment(i), poll{place: journal.Millis(place), until: 200_000}, 150_000)
+			n.record(onlyLane, payment(i), poll{place: journal.Millis(place), until: 200_000}, 150_000)
 		}
 		var all []*presence
 		for i := range nodes {
-			present, err := decodePresence(nodes[i].report(150_000, 0))
+			present, err := decodePresence(nodes[i].report(150_000, &Line{})[0])
 			if err != nil {
 				t.Fatal(err)
 			}

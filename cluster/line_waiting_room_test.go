@@ -352,7 +352,7 @@ func TestEverythingIsBounded_ImpossibleHeartbeatsAreRefused(t *testing.T) {
 	f(&wire.Heartbeat{Flows: 6, SignIns: -1})
 	line := func(w *wire.Line) {
 		t.Helper()
-		if l, err := decodeLine(w); !errors.Is(err, stream.ErrFrame) {
+		if l, err := decodeLine(w, nil); !errors.Is(err, stream.ErrFrame) {
 			t.Errorf("%v was accepted: %+v, %v", w, l, err)
 		}
 	}
@@ -361,7 +361,7 @@ func TestEverythingIsBounded_ImpossibleHeartbeatsAreRefused(t *testing.T) {
 	line(&wire.Line{PerSecond: 1, SlowForMs: -1})
 	line(&wire.Line{PerSecond: 1, SlowForMs: math.MaxInt64})
 	want := Line{Closed: true, Watermark: 7, Waiting: 3, Pace: gate.Pace{PerSecond: 2, Guessed: true, SlowFor: time.Minute, Then: 5}}
-	if got, err := decodeLine(encodeLine(&want)); err != nil || got != want {
+	if got, err := decodeLine(encodeLine(&want), nil); err != nil || got != want {
 		t.Errorf("%+v became %+v, %v", want, got, err)
 	}
 }

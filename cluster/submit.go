@@ -109,7 +109,7 @@ func (n *Node) withdraw(c *call) (back, answered bool) {
 	// leader.
 	unused := c.kind == kindSeat || c.kind == kindApplied
 	stage := c.stage.Load()
-	for stage == waiting || stage == forwarded && unused {
+	for stage == pending || stage == forwarded && unused {
 		if c.stage.CompareAndSwap(stage, withdrawn) {
 			if stage == forwarded {
 				n.inbox.do(func(l *leader) { l.withdrawForwarded(c) })
@@ -149,8 +149,8 @@ func (n *Node) awaitWithdrawal(c *call) bool {
 		switch c.stage.Load() {
 		case withdrawn, offered:
 			return false
-		case waiting:
-			if c.stage.CompareAndSwap(waiting, withdrawn) {
+		case pending:
+			if c.stage.CompareAndSwap(pending, withdrawn) {
 				return true
 			}
 		}

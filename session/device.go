@@ -60,6 +60,28 @@ func (s *Store) KnowsDevice(session *Session, device []byte) bool {
 	return d.knows(session.Customer, session.password)
 }
 
+// Recognise returns whose browser has these cookies, each of which may be empty, and the tier that the customer has.
+// A session counts before a device. It authenticates nobody, and is only for the order in which customers are served.
+func (s *Store) Recognise(session, passkeyDevice, device []byte) (customer journal.CustomerID, tier uint8, known bool) {
+	if len(session) > 0 {
+		if open, err := s.Open(session); err == nil {
+			return open.Customer, open.Tier, true
+		}
+	}
+	if own := s.PasskeyDevice(passkeyDevice); own != nil {
+		return own.customer, own.Tier, true
+	}
+	d := s.openDevice(device, s.clock())
+	if d.owner == 0 {
+		return 0, 0, false
+	}
+	record, err := s.customer(d.owner)
+	if err != nil || !d.knows(record.ID, tagOfPassword(&record)) {
+		return 0, 0, false
+	}
+	return d.owner, profileOf(&record).Tier, true
+}
+
 // knownDevice is the content of a device cookie. The zero value is an unknown device.
 type knownDevice struct {
 	owner    journal.CustomerID

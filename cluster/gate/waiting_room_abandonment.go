@@ -109,6 +109,13 @@ func (c *abandonment) stays(age time.Duration) float64 {
 	return stay
 }
 
+// TurnsOf returns the Turns of a line of this pace in which the groups stand, the oldest first.
+func (p *Pace) TurnsOf(groups []Group) [GroupsMax]Turn {
+	var a abandonment
+	a.see(groups)
+	return a.turns(p)
+}
+
 // turns returns when the last of each group will be called at a given pace.
 func (c *abandonment) turns(p *Pace) (turns [GroupsMax]Turn) {
 	if !sound(p.PerSecond) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"netbank/cluster"
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
@@ -126,6 +127,9 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	facts.Held = status.Counts.Restored != 0
 	facts.Full = status.Counts.StoredMax > 0 && status.Counts.Stored >= status.Counts.StoredMax
 	facts.LineWait = lineWait(&status.Line.Pace, second.Line, status.Line.Room.There)
+	if status.Line.Lanes != nil {
+		facts.LineWait = longestLaneWait(&status.Line.Line)
+	}
 	if status.Clock.Stopped {
 		facts.ClockWrong = []uint32{c.ID}
 	}
@@ -260,6 +264,17 @@ func outage(n Node) string {
 func gateFacts(n Node) verdict.Facts {
 	r, _ := n.Refused(gate.Confirm)
 	return verdict.Facts{Closed: closedClasses(n), CoreUnreachable: r.Reason == gate.Breaker}
+}
+
+// longestLaneWait is lineWait for the slowest lane.
+func longestLaneWait(line *cluster.Line) (longest time.Duration) {
+	for _, s := range line.Lanes.Summaries(&line.Pace) {
+		if s.Unknown {
+			return 0
+		}
+		longest = max(longest, s.Wait)
+	}
+	return longest
 }
 
 // lineWait returns how long the line takes at its present pace, without those who have left if that is known; 0: nobody can say.

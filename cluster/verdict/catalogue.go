@@ -19,7 +19,7 @@ var (
 	withChecks  = translated{" The balancer's health checks have stopped too.", "负载均衡器的健康检查也已停止。"}
 
 	paidShare   = translated{"Of %d tries in the last %d s, %d ended in a payment.", "最近 %[2]d 秒内的 %[1]d 次尝试中，有 %[3]d 次付款成功。"}
-	waitingTime = translated{"Customers in line: %d. Waiting time for one who comes now: %s.", "%d 位客户正在排队。新到客户的等待时间：%s。"}
+	waitingTime = translated{"Customers in line: %d. Longest wait for one who comes now: %s.", "%d 位客户正在排队。新到客户的最长等待时间：%s。"}
 	waitSeconds = translated{"about %d s", "约 %d 秒"}
 	waitMinutes = translated{"about %d min", "约 %d 分钟"}
 	waitUnknown = translated{"not known, because the line is new or stands still", "未知（队列刚刚形成或停止前进）"}

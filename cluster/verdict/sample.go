@@ -160,7 +160,7 @@ type Facts struct {
 	RaiseBy string // what would raise it, such as ByReserve
 	Stated  int    // the core's payments a second according to an operator; 0 if none says
 
-	LineWait time.Duration // of a customer who joins the line now, at its present pace; 0: not known
+	LineWait time.Duration // of a customer who joins the slowest lane now, at its present pace; 0: not known
 	InDoubt  int           // payments
 	// CoreAnswer is the answer that has made the leader stop its debits, and CoreError the last one that ended no doubt.
 	CoreAnswer, CoreError string

@@ -113,14 +113,14 @@ func (t *tries) level() Level {
 
 // share returns the figures for operators; nil: nobody has tried.
 func (t *tries) share() *Share {
-	w, waiting := t.ended, 0
+	w, queued := t.ended, 0
 	for len(w) > longWindow && decided(&w[0])+unpaid(&w[0]) == 0 {
 		w = w[1:]
 	}
 	if len(w) > 0 {
-		waiting = w[len(w)-1].Line + w[len(w)-1].Queue
+		queued = w[len(w)-1].Queue
 	}
-	tried := t.paid + t.lost() + waiting + t.near.tail(len(w)).sum(refused)
+	tried := t.paid + t.lost() + queued + t.near.tail(len(w)).sum(refused)
 	if tried == 0 {
 		return nil
 	}

@@ -106,8 +106,8 @@ type Verdict struct {
 	judged *Verdict // as it was before Complete; nil: it is not completed
 }
 
-// Share says how many of those who tried have paid. Tried includes those who are in doubt, queued, in line or refused, and
-// leaves out those who were declined for a reason of their own.
+// Share says how many of those who tried have paid. Tried includes those who are in doubt, queued or refused. It leaves
+// out those who wait in line, and those who were declined for a reason of their own.
 type Share struct {
 	Tried   int `json:"tried"`
 	Paid    int `json:"paid"`

@@ -5,6 +5,7 @@ core-addr: core.bank.example:8583
 core-pin: /core/core.pem
 # The number of calls at once follows the core's capacity: netbank policy set --core-capacity.
 core-seats-auto: true
+fair-line: true
 # After a restore, take no new payment before the bank is reconciled: it may have been paid already.
 hold-payments: true
 # Gives every cookie the prefix __Host- or __Secure-. Turn it on in a new bank, or once no pod runs 0.4.0 or older.

@@ -90,6 +90,8 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 	}
 	if t.place != nil {
 		view.Line.Deadline = c.deadline(q)
+		view.Line.Freeze = &web.Link{Href: "/freeze", Text: c.text(q, "freeze-link")}
+		view.Line.Revoke = c.toRevoke(q)
 	}
 	if q.link != "" {
 		c.addLinks(q, &view, &t)

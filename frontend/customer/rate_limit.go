@@ -40,6 +40,7 @@ func (c *Pages) initRateLimits() {
 	c.customers = edge.NewRates(CustomerEvery, CustomerBurstMax, RatesMax)
 	c.news = edge.NewRates(NewsEvery, NewsBurstMax, RatesMax)
 	c.qrCodes, c.qrLinks = edge.NewRates(qrEvery, qrBurstMax, 1), edge.NewRates(qrLinkEvery, qrLinkBurstMax, RatesMax)
+	c.preferred = edge.NewRates(preferredEvery, 1, RatesMax)
 	c.flows = edge.NewRates(PassIdle, 1, RatesMax)
 }
 

@@ -33,18 +33,20 @@ type request struct {
 	lookupFailed  bool              // it cannot be found out at the moment whether the payment exists
 	lockedOut     bool              // the partner is locked out, though this node may not have heard of it yet
 	session       *session.Session
-	token         string         // CSRF token of the page's forms; see csrf
-	ends          time.Time      // when the session ends without activity; zero if the page does not watch this
-	polls         bool           // the page loads itself again unless it is paused, whatever it says now
-	slowPoll      bool           // but only once a minute: the parameter calm asks for that
-	ahead         int            // customers ahead in the waiting room, if this was looked up
-	waits         journal.Millis // the payment's place, if it waits to be called
-	called        bool           // its turn has come
-	signedIn      bool           // the payment's first page has found a session
-	tooLate       bool           // its turn would leave no time to pay
-	byPasskey     bool           // the customer comes by passkey, or may, so that no password has to be checked
-	refused       string         // why the request was refused, as a code; empty if it was not
-	unsure        bool           // a confirmation may have been submitted, and it is not known whether it was recorded
+	token         string           // CSRF token of the page's forms; see csrf
+	ends          time.Time        // when the session ends without activity; zero if the page does not watch this
+	polls         bool             // the page loads itself again unless it is paused, whatever it says now
+	slowPoll      bool             // but only once a minute: the parameter calm asks for that
+	ahead         int              // customers ahead in the waiting room, if this was looked up
+	waits         journal.Millis   // the payment's place, if it waits to be called
+	lane          journal.LineLane // of its place
+	called        bool             // its turn has come
+	signedIn      bool             // the payment's first page has found a session
+	turnedAway    string           // the page that says why it gets no turn: pageLineLate or pageLineFull; empty if it gets one
+	waitMax       time.Duration    // the longest wait that newcomers were allowed when it came
+	byPasskey     bool             // the customer comes by passkey, or may, so that no password has to be checked
+	refused       string           // why the request was refused, as a code; empty if it was not
+	unsure        bool             // a confirmation may have been submitted, and it is not known whether it was recorded
 }
 
 // id returns the payment's number in the path, or "" if the page belongs to no payment.

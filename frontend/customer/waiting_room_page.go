@@ -9,7 +9,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"netbank/cluster"
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/frontend/edge"
@@ -60,12 +59,12 @@ func (c *Pages) waitingRoom(q *request) {
 	told := ticket.To
 	called, ok := c.findOrTakePlace(q, &ticket, has)
 	switch {
-	case !ok || q.tooLate && !c.requireUnconfirmed(q):
+	case !ok || q.turnedAway != "" && !c.requireUnconfirmed(q):
 		if q.wantsJSON() { // an API client can do little with the page to which this would lead
 			c.writePlaceJSON(q, placeJSON{State: "unknown", Code: q.refused}, c.pollAfterFault(q))
 		}
 		return
-	case q.tooLate:
+	case q.turnedAway != "":
 		c.turnAway(q)
 		return
 	case !has || ticket.To != told:
@@ -88,28 +87,23 @@ func (c *Pages) requireUnconfirmed(q *request) bool {
 	return true
 }
 
-// turnAwayRecorder is a Bank whose line calls others in place of those who were turned away.
-type turnAwayRecorder interface {
-	TurnedAway(id journal.PaymentID, place, expires journal.Millis)
-}
-
-var _ turnAwayRecorder = (*cluster.Node)(nil)
-
-// turnAway tells a customer that there would be no time to pay, and shows the way back to the shop. The payment stays as it is:
+// turnAway tells a customer that the wait would be too long, and shows the way back to the shop. The payment stays as it is:
 // the request may be that of a shop's program, while the customer pays in a browser that was let in earlier.
 func (c *Pages) turnAway(q *request) {
 	c.countRefusal(q, codeLineTooLong)
-	if bank, ok := c.Bank.(turnAwayRecorder); ok {
-		bank.TurnedAway(q.payment.ID, q.waits, q.payment.Expires)
-	}
+	c.recordTurnAway(q)
+	late := q.turnedAway == pageLineLate
 	if q.wantsJSON() {
-		s := placeJSON{State: "over", Code: codeLineTooLong, TooLate: true, Expires: c.at(q, q.payment.Expires, time.RFC3339), Open: q.step("wait")}
+		s := placeJSON{State: "over", Code: codeLineTooLong, TooLate: late, Expires: c.at(q, q.payment.Expires, time.RFC3339), Open: q.step("wait")}
 		c.writePlaceJSON(q, s, 0)
 		return
 	}
-	t := messagePage{
-		tone: "bad", page: "line-late", code: codeLineTooLong, sentences: []string{c.expiresText(q)},
-		order: true, cancel: true, still: true, offer: c.earlyOffer(q),
+	t := messagePage{tone: "bad", page: q.turnedAway, code: codeLineTooLong, order: true, cancel: true, still: true, offer: c.earlyOffer(q)}
+	if late {
+		t.sentences = []string{c.expiresText(q)}
+	} else {
+		t.args = []string{"Wait", c.durationText(q, q.waitMax)}
+		t.also = &web.Link{Href: q.step(""), Text: c.text(q, "line-full-again")}
 	}
 	if back := c.back(q); back != "" {
 		t.primary = &web.Link{Href: back, Text: c.text(q, "back-to-merchant")}
@@ -186,7 +180,8 @@ const unknownAheadMax = 20_000
 // pollAfterFault returns when a page polls again whose place cannot be looked up. It is probably near the front, where pages poll
 // most often.
 func (c *Pages) pollAfterFault(q *request) time.Duration {
-	ahead := min(c.Bank.Line().Waiting/4, unknownAheadMax)
+	line := c.Bank.Line()
+	ahead := min(line.Outlook(journal.LineLane{Partner: q.payment.Partner}).Places/4, unknownAheadMax)
 	if q.called {
 		ahead = 0
 	}
@@ -205,8 +200,9 @@ type waitEstimate struct {
 
 func (c *Pages) estimateWait(q *request) waitEstimate {
 	line := c.Bank.Line()
-	from, to, known := line.Pace.Wait(q.ahead)
-	o := waitEstimate{known: known, nextPoll: waiting.NextPoll(&line.Pace, q.ahead, rand.Float64()), slowPoll: slowPollSeconds * time.Second}
+	lane := line.Outlook(q.lane)
+	from, to, known := lane.Pace.Wait(q.ahead)
+	o := waitEstimate{known: known, nextPoll: waiting.NextPoll(lane.BestPace(), q.ahead, rand.Float64()), slowPoll: slowPollSeconds * time.Second}
 	if q.link != "" { // no page sleeps through its last chance of a turn
 		slack := c.slack(q)
 		last := max((slack - waiting.Notice).Truncate(time.Second), waiting.PollMin)
@@ -214,7 +210,7 @@ func (c *Pages) estimateWait(q *request) waitEstimate {
 	}
 	o.from, o.to = rounded(from, to)
 	if known {
-		o.expected = line.Pace.Expected(q.ahead)
+		o.expected = lane.Pace.Expected(q.ahead)
 	}
 	return o
 }
@@ -248,7 +244,7 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 		if q.paused() || q.slowPoll { // the customer reloads by hand, or once a minute
 			next = max(next, o.slowPoll)
 		}
-		c.Bank.Looked(q.payment.ID, q.waits, next)
+		c.recordPoll(q, next)
 	}
 	if q.wantsJSON() {
 		c.showPlaceJSON(q, &o, now)
@@ -267,7 +263,7 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 	t := messagePage{tone: "wait", page: "line", place: &place, cancel: true, offer: c.earlyOffer(q)}
 	switch {
 	case q.link == "": // without a payment, the place is a ticket in this browser
-		t.text, t.also = "line-visit-text", c.toRevoke(q)
+		t.text = "line-visit-text"
 		if q.paused() {
 			t.text = "line-visit-paused"
 		}

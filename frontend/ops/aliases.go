@@ -70,6 +70,7 @@ type (
 	LeadRequest           = api.LeadRequest
 	Lever                 = api.Lever
 	Limit                 = api.Limit
+	LaneStatus            = api.LaneStatus
 	LineStatus            = api.LineStatus
 	ListedPlan            = api.ListedPlan
 	Lock                  = api.Lock

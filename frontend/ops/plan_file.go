@@ -25,7 +25,7 @@ import (
 // PlanBytesMax bounds the file of a contingency plan.
 const PlanBytesMax = 12 << 10
 
-const planKeys = "name, description, shares, redirectShare, weights, closed, level, workers and advice"
+const planKeys = "name, description, shares, redirectShare, weights, lineWaitMaxSeconds, closed, level, workers and advice"
 
 // ReadPlan reads the YAML of a plan, in UTF-8. The values are checked when the plan is stored.
 func ReadPlan(text []byte) (p Plan, err error) {
@@ -76,10 +76,9 @@ func (r *planReader) set(p *Plan, e yamlfile.Node) {
 			p.RedirectShare = new(r.number(e))
 		}
 	case "workers":
-		n, ok := decimal(e.Text)
-		if p.Workers = uint32(n); given && (!ok || n < 0 || n > math.MaxUint32 || n != math.Trunc(n)) {
-			r.fail(e, "workers is %.40q; write a whole number, such as 4", e.Text)
-		}
+		p.Workers = r.wholeNumber(e, 4)
+	case "lineWaitMaxSeconds":
+		p.LineWaitMaxSeconds = r.wholeNumber(e, 300)
 	case "closed":
 		if given && e.Kind != yamlfile.List || slices.ContainsFunc(e.Entries, func(item yamlfile.Node) bool { return item.Kind != yamlfile.Scalar }) {
 			r.fail(e, "closed takes a list of classes, such as [express, inquiry]")
@@ -105,6 +104,14 @@ func (r *planReader) number(n yamlfile.Node) float64 {
 		r.fail(n, "%.40s is %.40q; write a number, such as 0.3 or 2", n.Key, n.Text)
 	}
 	return value
+}
+
+func (r *planReader) wholeNumber(n yamlfile.Node, example int) uint32 {
+	value, ok := decimal(n.Text)
+	if n.Kind != yamlfile.Null && (!ok || value < 0 || value > math.MaxUint32 || value != math.Trunc(value)) {
+		r.fail(n, "%s is %.40q; write a whole number, such as %d", n.Key, n.Text, example)
+	}
+	return uint32(value)
 }
 
 // numbers reads shares by class, or weights by partner.
@@ -203,11 +210,13 @@ var shippedPlans = sync.OnceValue(func() (all []journal.Plan) {
 func storedPlan(p *Plan, known func(partner uint32) bool) (journal.Plan, error) {
 	// A plan's shares, weights and classes follow the rules of a policy.
 	asPolicy := PolicyRequest{Shares: p.Shares, Weights: p.Weights, Closed: p.Closed, RedirectShare: p.RedirectShare}
+	asPolicy.LineWaitMaxSeconds = new(int(p.LineWaitMaxSeconds))
 	put, err := policyCommand(&asPolicy, known)
 	if err != nil {
 		return journal.Plan{}, err
 	}
 	out := journal.Plan{Name: p.Name, Description: p.Description, RedirectShare: uint16(put.RedirectShare), Workers: p.Workers}
+	out.LineWaitMax = journal.Millis(put.GetLineWaitMaxMs())
 	for class := range gate.Class(gate.Classes) {
 		_, out.HasShare[class] = p.Shares[class.String()]
 		out.Shares[class], out.Closed[class] = uint16(put.Shares[class]), put.Closed>>class&1 != 0
@@ -241,6 +250,7 @@ func storedPlan(p *Plan, known func(partner uint32) bool) (journal.Plan, error) 
 // planOf is the reverse of Plan.stored.
 func planOf(p *journal.Plan) Plan {
 	out := Plan{Name: p.Name, Description: p.Description, Workers: p.Workers, Advice: p.Advice.String(), Shares: map[string]float64{}, Weights: map[string]float64{}}
+	out.LineWaitMaxSeconds = uint32(p.LineWaitMax / 1000)
 	for class := range gate.Class(gate.Classes) {
 		if p.HasShare[class] {
 			out.Shares[class.String()] = float64(p.Shares[class]) / journal.ShareWhole

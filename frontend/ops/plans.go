@@ -39,8 +39,10 @@ func (p *port) settingsUnder(a *journal.Activation) Settings {
 // differences lists the changes from one set of settings to another, in sentences.
 func differences(before *Settings, after *Settings) (all sentences) {
 	is := &after.Policy
-	for _, change := range policyDifferences(&before.Policy,
-		&PolicyRequest{Shares: is.Shares, Weights: is.Weights, Seats: is.Seats, Closed: is.Closed, RedirectShare: &is.RedirectShare}) {
+	asRequest := PolicyRequest{
+		Shares: is.Shares, Weights: is.Weights, Seats: is.Seats, Closed: is.Closed, RedirectShare: &is.RedirectShare, LineWaitMaxSeconds: &is.LineWaitMaxSeconds,
+	}
+	for _, change := range policyDifferences(&before.Policy, &asRequest) {
 		all = append(all, phrase.Sentence(change))
 	}
 	if after.Level != before.Level {

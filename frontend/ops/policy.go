@@ -25,6 +25,7 @@ func (p *port) policyOf(now cluster.Policy) Policy {
 	out := Policy{
 		Version: now.Version, Shares: make(map[string]float64), Weights: make(map[string]float64), Seats: now.Seats, SeatsMax: p.Levers.SeatsMax(), Closed: []string{},
 		At: timeOrNil(now.At), Reason: now.Reason, Operator: now.Operator, RedirectShare: now.RedirectShare, CoreCapacity: now.CoreCapacity,
+		LineWaitMaxSeconds: int(now.LineWaitMax.Seconds()),
 	}
 	if now.Seats == 0 {
 		out.SeatsDerived = p.Levers.Ceilings()[0]
@@ -76,6 +77,9 @@ func (p *port) setPolicy(w http.ResponseWriter, r *http.Request) {
 	}
 	if int(put.GetCoreCapacity()) == now.CoreCapacity {
 		put.CoreCapacity = nil // the same
+	}
+	if int(put.GetLineWaitMaxMs()) == 1000*now.LineWaitMaxSeconds {
+		put.LineWaitMaxMs = nil // the same
 	}
 	put.RaisesSeats = mayRaiseSeats(&now, &in) && p.Levers.Approval() // otherwise it also works during a rolling upgrade
 	cmd := &journal.Command{Body: &command.Command_PutPolicy{PutPolicy: put}}
@@ -174,6 +178,9 @@ func (p *port) approvePolicy(c *command.PutPolicy) sentences {
 	if c.CoreCapacity != nil {
 		in.CoreCapacity = new(int(*c.CoreCapacity))
 	}
+	if c.LineWaitMaxMs != nil {
+		in.LineWaitMaxSeconds = new(int(*c.LineWaitMaxMs / 1000))
+	}
 	return policyDifferences(new(p.policyNow()), &in)
 }
 
@@ -211,6 +218,13 @@ func policyDifferences(now *Policy, in *PolicyRequest) (all sentences) {
 		all = append(all, phrase.New("effect.capacity-stated", "after", *is))
 	default:
 		all = append(all, phrase.New("effect.capacity", "after", *is, "before", now.CoreCapacity))
+	}
+	switch is := in.LineWaitMaxSeconds; {
+	case is == nil || *is == now.LineWaitMaxSeconds:
+	case *is == 0:
+		all = append(all, phrase.New("effect.line-wait-any", "before", now.LineWaitMaxSeconds))
+	default:
+		all = append(all, phrase.New("effect.line-wait-max", "after", *is))
 	}
 	switch in.Seats {
 	case now.Seats:
@@ -258,6 +272,13 @@ func policyCommand(in *PolicyRequest, known func(partner uint32) bool) (*command
 			return nil, api.Invalid("problem.core-capacity", "n", *capacity, "max", journal.CapacityMax)
 		}
 		put.CoreCapacity = new(uint32(*capacity))
+	}
+	if seconds := in.LineWaitMaxSeconds; seconds != nil {
+		millis, ok := whole(float64(*seconds), 1000, uint32(journal.LineWaitLeast), uint32(journal.LineWaitMost))
+		if !ok && *seconds != 0 {
+			return nil, api.Invalid("problem.line-wait-max", "value", *seconds)
+		}
+		put.LineWaitMaxMs = &millis
 	}
 	classes := make(map[string]gate.Class)
 	for class := range gate.Class(gate.Classes) {

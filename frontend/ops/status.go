@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"math"
 	"slices"
 
 	"netbank/cluster"
@@ -26,14 +27,18 @@ type nodeStatus struct {
 }
 
 // lineOf converts the state of the line; nil: there is no line.
-func lineOf(s *cluster.Status, waits func() Waits) *LineStatus {
+func (p *port) lineOf(s *cluster.Status) *LineStatus {
 	if !s.Line.On {
 		return nil
 	}
-	l := &LineStatus{Closed: s.Line.Closed, Waiting: s.Line.Waiting, PerSecond: s.Line.Pace.PerSecond}
+	l := &LineStatus{Closed: s.Line.Closed, Waiting: s.Line.Waiting, PerSecond: s.Line.Pace.PerSecond, Fair: s.Line.Fair}
 	if s.Line.Closed {
 		at := timeOf(s.Line.Watermark)
 		l.Watermark = &at
+		l.WaitMaxSeconds = int(s.Line.WaitMax.Seconds())
+	}
+	if s.Line.Lanes != nil {
+		l.Lanes = new(p.lanesOf(&s.Line.Line))
 	}
 	if s.Role == "leader" {
 		l.Carried, l.NoShows = &s.Line.Room.Carries, &s.Line.Room.NoShows
@@ -42,10 +47,25 @@ func lineOf(s *cluster.Status, waits func() Waits) *LineStatus {
 		there = min(there, l.Waiting)
 		l.There = &there
 	}
-	if waits != nil {
-		l.Waits = waits()
+	if p.Waits != nil {
+		l.Waits = p.Waits()
 	}
 	return l
+}
+
+func (p *port) lanesOf(line *cluster.Line) (all []LaneStatus) {
+	for _, s := range line.Lanes.Summaries(&line.Pace) {
+		lane := LaneStatus{Partner: uint32(s.ID.Partner), Preferred: s.ID.Preferred, Waiting: s.Places}
+		if lane.Partner != 0 {
+			partner, _ := p.Bank.Partner(s.ID.Partner)
+			lane.Name = partner.Name
+		}
+		if !s.Unknown {
+			lane.WaitSeconds = new(int(math.Ceil(s.Wait.Seconds())))
+		}
+		all = append(all, lane)
+	}
+	return all
 }
 
 // CoreStatusOf converts the state of a node's connection to the core.
@@ -145,7 +165,7 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 		out.Proposals = p.appendProposals(out.Proposals, p.Records.Proposals())
 	}
 	out.scheduleAdvice, out.closedByPlan = slices.Concat(p.planAdvice(), p.campaignAdvice(), p.lockAdvice()), p.closedByPlan()
-	out.Line = lineOf(&s, p.Waits)
+	out.Line = p.lineOf(&s)
 	for c := range gate.Class(gate.Classes) {
 		line := ClassStatus{Class: c.String(), Queued: s.Gate.QueuedBy[c], Inside: s.Gate.TakenBy[c], WaitMillis: int(s.Gate.Wait[c].Milliseconds())}
 		if refusal, refused := p.Bank.Refused(c); refused {

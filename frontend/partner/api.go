@@ -156,6 +156,8 @@ type Config struct {
 	// Sheds reports whether to refuse a payment because this node's processors are needed for customers who are already
 	// there; nil means that none is refused for that reason.
 	Sheds func() bool
+	// ShedsPartner replaces Sheds, and is told whose payment it is.
+	ShedsPartner func(journal.PartnerID) bool
 	// Verdict returns the verdict on the whole cluster; nil means that the status is judged by the gate alone.
 	Verdict func() verdict.Verdict
 	// Clock measures quotas and how old the partners' records are; nil means time.Now.
@@ -181,7 +183,7 @@ type API struct {
 	limits     Limits
 	payURL     string // everything before the payment's id
 	outages    func() []Outage
-	sheds      func() bool
+	sheds      func(journal.PartnerID) bool
 	verdict    func() verdict.Verdict // may be nil
 	partners   *registry
 	creates    *singleflight
@@ -220,7 +222,7 @@ func New(cfg Config) (*API, error) {
 	a := &API{
 		bank: cfg.Bank, finder: cfg.Finder, links: cfg.Links, risk: cfg.Risk, keys: cfg.PartnerKeys, logger: cfg.Logger, clock: clock,
 		limits: cfg.Limits.withDefaults(), mandates: cfg.Mandates, reports: cfg.Reports, location: cmp.Or(cfg.Location, time.UTC),
-		payURL: publicURL + "/pay/", outages: cfg.Outages, sheds: cfg.Sheds, verdict: cfg.Verdict, hardening: newSecurityHeaders(),
+		payURL: publicURL + "/pay/", outages: cfg.Outages, sheds: cfg.ShedsPartner, verdict: cfg.Verdict, hardening: newSecurityHeaders(),
 		campaigns: cfg.Campaigns, currencies: slices.Clone(cfg.Currencies),
 	}
 	if len(a.currencies) == 0 {
@@ -230,7 +232,7 @@ func New(cfg Config) (*API, error) {
 		a.statements = statement.NewSource(cfg.Statements)
 	}
 	if a.sheds == nil {
-		a.sheds = func() bool { return false }
+		a.sheds = func(journal.PartnerID) bool { return cfg.Sheds != nil && cfg.Sheds() }
 	}
 	if a.outages == nil {
 		a.outages = func() []Outage { return nil }

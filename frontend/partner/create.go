@@ -47,7 +47,7 @@ func (a *API) create(ctx *fasthttp.RequestCtx, p *partner) {
 
 // createWith answers a request whose body read turns into a creation, given the time of day.
 func (a *API) createWith(ctx *fasthttp.RequestCtx, p *partner, read func(body []byte, now journal.Millis) (creation, error)) {
-	if a.sheds() {
+	if a.sheds(p.id) {
 		a.capacity(ctx, capacityWait)
 		return
 	}

@@ -19,7 +19,7 @@ const pathCapacity = "/v1/capacity"
 func (a *API) capacityFeed(ctx *fasthttp.RequestCtx, p *partner) {
 	r, now := a.campaigns.Capacity(), a.bank.Now()
 	outage, announced := a.nextOutage(&r, a.bank.TimeOf(now))
-	redirect, redirectKnown := a.redirectChannel(&r, time.Duration(p.quotas.lifetime.Load())*time.Millisecond)
+	redirect, redirectKnown := a.redirectChannel(&r, p)
 	debit := a.channel(true, r.DebitWait, gate.Express)
 	if p.locked || announced && !outage.Start.After(a.bank.TimeOf(now)) {
 		redirect.Closed, debit.Closed = true, true
@@ -53,19 +53,22 @@ func appendWait(b []byte, c capacity.Channel, known bool) []byte {
 	return fmt.Appendf(b, "%g", math.Round(10*c.Wait.Seconds())/10)
 }
 
-// redirectChannel returns how redirect payments stand, and whether the wait in line is known. lifetime is that of the partner's
-// payments, or 0 if it is not known.
-func (a *API) redirectChannel(r *capacity.Report, lifetime time.Duration) (c capacity.Channel, known bool) {
+// redirectChannel returns how a partner's redirect payments stand, and whether the wait in line is known.
+func (a *API) redirectChannel(r *capacity.Report, p *partner) (c capacity.Channel, known bool) {
 	c = a.channel(false, r.ConfirmWait, gate.Confirm, gate.SignIn)
 	line := a.bank.Line()
 	if !line.Closed {
 		return c, true
 	}
+	lane := line.Outlook(journal.LineLane{Partner: p.id})
 	// A line that turns customers away hovers around its greatest length. The added quarter keeps the advice from flickering.
-	c.Busy, c.Full = true, lifetime > 0 && !waiting.MayJoin(&line.Pace, line.Waiting+line.Waiting/4, waiting.Slack(lifetime, lifetime))
-	if _, _, known = line.Pace.Wait(line.Waiting); known {
-		c.Wait += line.Pace.Expected(line.Waiting)
-	} else if line.Pace.PerSecond > 0 && !line.Pace.Guessed {
+	ahead := lane.Places + lane.Places/4
+	lifetime := time.Duration(p.quotas.lifetime.Load()) * time.Millisecond // 0 if it is not known
+	c.Busy = true
+	c.Full = waiting.TooLong(&lane.Pace, ahead, line.WaitMax) || lifetime > 0 && !waiting.MayJoin(&lane.Pace, ahead, waiting.Slack(lifetime, lifetime))
+	if _, _, known = lane.Pace.Wait(lane.Places); known {
+		c.Wait += lane.Pace.Expected(lane.Places)
+	} else if lane.Pace.PerSecond > 0 && !lane.Pace.Guessed {
 		c.Wait = gate.WaitKnownMax
 	}
 	return c, known

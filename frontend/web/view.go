@@ -303,6 +303,8 @@ type Line struct {
 	// Progress is the part of the wait that is over, in percent.
 	Progress int
 	Deadline *Deadline // nil without a payment
+	// Freeze and Revoke lead to what needs no turn. They are shown if both are set.
+	Freeze, Revoke *Link
 }
 
 // Payments lists the payments that the customer has confirmed.

@@ -70,5 +70,6 @@ func (a *Agent) runLoadShedding(ctx context.Context) {
 			u.Waits = 0
 		}
 		a.shedder.Observe(u)
+		a.partnerShedder.divide(a.shedder.Part())
 	}
 }

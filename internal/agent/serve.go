@@ -161,7 +161,7 @@ func (a *Agent) openPartner() (err error) {
 	a.hooks.Store(hooks)
 	a.api, err = a.config.Lab.PartnerAPI(a.node, partner.Config{
 		Bank: a.node, Finder: a.node, Links: a.sessions, PartnerKeys: a.signer, Logger: a.logger, Registerer: a.registry, PublicURL: a.config.CustomerURL,
-		Outages: a.plannedOutages, Sheds: a.shedder.Sheds, Verdict: a.monitor.Verdict, Mandates: a.node, Campaigns: a.node, Reports: a.reports(), Location: time.Local,
+		Outages: a.plannedOutages, ShedsPartner: a.sheds, Verdict: a.monitor.Verdict, Mandates: a.node, Campaigns: a.node, Reports: a.reports(), Location: time.Local,
 		Currencies: currencies, Statements: a.node, Risk: a.risk.Load(),
 	})
 	return err

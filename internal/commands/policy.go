@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"netbank/frontend/ops"
 )
@@ -25,6 +26,7 @@ func (*policyCommand) Help() string {
   netbank policy set --weight 7=3 --reason "their campaign"            # partner 7 gets three times the turns of others
   netbank policy set --share express=0.2 --reason "sale on 11 November" --dry-run
   netbank policy set --redirect-share 0.3 --reason "most pay by mandate"
+  netbank policy set --line-wait-max 5m --reason "sale on 11 November"
   netbank policy set --core-capacity 800 --reason "load test of 3 November"
 
 The policy decides which calls get to the core first when not all can. It is kept in the journal: it applies on every node at once, and stays in force
@@ -81,6 +83,9 @@ func (t *terminal) printPolicy(p *ops.Policy) {
 	if p.RedirectShare > 0 {
 		t.say("redirect  customers get %.3g %% of the core in a rush of express debits; what either leaves is lent", 100*p.RedirectShare)
 	}
+	if p.LineWaitMaxSeconds > 0 {
+		t.say("line      newcomers get no place if they would wait for more than %d s", p.LineWaitMaxSeconds)
+	}
 	if len(p.Weights) == 0 {
 		t.say("partners  all have weight 1")
 	}
@@ -92,12 +97,14 @@ func (t *terminal) printPolicy(p *ops.Policy) {
 type policySet struct {
 	changeCommand
 	Share         []string `help:"CLASS=SHARE: guarantee the class this share of the seats, 0 to 1; all shares together at most 0.9. Can be repeated." placeholder:"CLASS=SHARE"`
-	Weight        []string `help:"PARTNER=WEIGHT: the partner's share of the seats relative to other partners, 0.01 to 100; the default is 1. Can be repeated." placeholder:"PARTNER=WEIGHT"`
+	Weight        []string `help:"PARTNER=WEIGHT: the partner's share of the seats, and of a fair line's turns, relative to other partners, 0.01 to 100; the default is 1. Can be repeated." placeholder:"PARTNER=WEIGHT"`
 	Seats         *int     `help:"Maximum concurrent calls to the core while the level is normal. With --core-seats-auto on the nodes, 0 lets them follow from the capacity again."`
 	RedirectShare *float64 `help:"Share of the core that customers who come by redirect get during a rush of express debits, 0.05 to 0.95; 0.5 until it is set."`
 	CoreCapacity  *int     `help:"Payments a second that the core can do. The waiting room and campaigns plan with it; 0 clears it, and the capacity is measured."`
 	Close         []string `help:"Refuse this class: confirm, express, sign-in or inquiry. Can be repeated." placeholder:"CLASS"`
 	Open          []string `help:"Accept this class again. Can be repeated." placeholder:"CLASS"`
+
+	LineWaitMax *time.Duration `help:"Give newcomers no place in the line if they would wait for longer than this, 1m to 24h; 0 clears it. Whoever waits already keeps the place."`
 }
 
 // Help is what `netbank policy set --help` says first.
@@ -112,11 +119,14 @@ as it is.`
 
 // Run changes what the flags name, and keeps the rest of the policy.
 func (c *policySet) Run(t *terminal) error {
-	if len(c.Share)+len(c.Weight)+len(c.Close)+len(c.Open) == 0 && c.Seats == nil && c.RedirectShare == nil && c.CoreCapacity == nil {
-		return usage("nothing to change; give --share, --weight, --seats, --redirect-share, --core-capacity, --close or --open")
+	if len(c.Share)+len(c.Weight)+len(c.Close)+len(c.Open) == 0 && c.Seats == nil && c.RedirectShare == nil && c.CoreCapacity == nil && c.LineWaitMax == nil {
+		return usage("nothing to change; give --share, --weight, --seats, --redirect-share, --core-capacity, --line-wait-max, --close or --open")
 	}
 	if share := c.RedirectShare; share != nil && (math.IsNaN(*share) || math.IsInf(*share, 0)) {
 		return usage("--redirect-share is %v; choose 0.05 to 0.95", *share)
+	}
+	if wait := c.LineWaitMax; wait != nil && *wait%time.Second != 0 {
+		return usage("--line-wait-max is %v; choose whole seconds from 1m to 24h, or 0", *wait)
 	}
 	now, _, err := c.fetchPolicy()
 	if err != nil {
@@ -127,6 +137,9 @@ func (c *policySet) Run(t *terminal) error {
 	}
 	next := ops.PolicyRequest{Fence: now.Version, Shares: now.Shares, Weights: now.Weights, Seats: now.Seats, Closed: now.Closed, Reason: c.Reason, RedirectShare: c.RedirectShare}
 	next.CoreCapacity = c.CoreCapacity
+	if c.LineWaitMax != nil {
+		next.LineWaitMaxSeconds = new(int(c.LineWaitMax.Seconds()))
+	}
 	if c.Seats != nil {
 		next.Seats = *c.Seats
 	}

@@ -200,5 +200,28 @@ func (t *terminal) printLine(l *ops.LineStatus) {
 	} else {
 		t.say("line      not needed: customers are served at once%s", carried)
 	}
+	if l.Lanes != nil {
+		for _, lane := range *l.Lanes {
+			t.printLane(lane)
+		}
+	}
+	if l.WaitMaxSeconds > 0 {
+		t.say("          newcomers get no place if they would wait for more than %d s", l.WaitMaxSeconds)
+	}
 	t.say("          %s", l.Waits.Told())
+}
+
+func (t *terminal) printLane(lane ops.LaneStatus) {
+	who := "everybody else"
+	if lane.Partner != 0 {
+		who = fmt.Sprintf("partner %d (%s)", lane.Partner, lane.Name)
+	}
+	if lane.Preferred {
+		who += ", better tiers"
+	}
+	wait := "the wait is not known"
+	if lane.WaitSeconds != nil {
+		wait = fmt.Sprintf("a newcomer waits about %d s", *lane.WaitSeconds)
+	}
+	t.say("          %s: %d waiting, %s", who, lane.Waiting, wait)
 }

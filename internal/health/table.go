@@ -137,6 +137,7 @@ var table = []Row{
 	row("no-archive", Note, Cluster, "advice.no-archive"),
 	row("no-payment-id", Note, Cluster, "advice.no-payment-id"),
 	row("no-hold-payments", Note, Cluster, "advice.no-hold-payments"),
+	row("no-fair-line", Note, Cluster, "advice.no-fair-line"),
 	row("no-limits", Note, Cluster, "advice.no-limits"),
 	row("no-import-approval", Note, Cluster, "advice.no-import-approval"),
 

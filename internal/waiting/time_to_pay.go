@@ -26,6 +26,11 @@ func MayJoin(p *gate.Pace, ahead int, slack time.Duration) bool {
 	return wait+max(min(wait, TimeToPay), wait/4) <= slack
 }
 
+// TooLong reports whether a newcomer behind ahead others would wait for longer than operators allow. 0 allows any wait.
+func TooLong(p *gate.Pace, ahead int, waitMax time.Duration) bool {
+	return waitMax > 0 && untilTurn(p, ahead) > waitMax
+}
+
 // MayStay reports whether a customer who has not been called yet should go on waiting. If all waited until their slack was
 // gone, a line that is too long would call only those who are just about to leave.
 func MayStay(p *gate.Pace, ahead int, slack time.Duration) bool { return untilTurn(p, ahead) <= slack }

@@ -95,11 +95,11 @@ func TestImportsRunOneWay(t *testing.T) {
 	allowed := map[string][]string{
 		"cluster/journal": {},
 		"cluster/gate":    {},
-		"cluster":         {"cluster/journal", "cluster/gate", sizing, timeText, dialer},
+		"cluster":         {"cluster/journal", "cluster/gate", waitingRules, sizing, timeText, dialer},
 		"session":         {"cluster/journal", "cluster/gate", passwordHash},
 		passwordHash:      {},
 		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, conditions, dialer},
-		waitingRules:      {"cluster/gate"},
+		waitingRules:      {"cluster/gate", "cluster/journal"},
 		sizing:            {"cluster/gate"},
 		conditions:        {"cluster"}, // for phrases
 		timeText:          {},

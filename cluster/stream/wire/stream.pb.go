@@ -1526,11 +1526,14 @@ type Line struct {
 	WatermarkMs   int64                  `protobuf:"varint,2,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
 	PerSecond     float64                `protobuf:"fixed64,3,opt,name=per_second,json=perSecond,proto3" json:"per_second,omitempty"` // customers called per second
 	Waiting       uint32                 `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	Guessed       bool                   `protobuf:"varint,6,opt,name=guessed,proto3" json:"guessed,omitempty"`                        // the pace is a guess, because the line has only just closed
-	SlowForMs     int64                  `protobuf:"varint,7,opt,name=slow_for_ms,json=slowForMs,proto3" json:"slow_for_ms,omitempty"` // for how long the line is expected to stay this slow
-	Then          float64                `protobuf:"fixed64,8,opt,name=then,proto3" json:"then,omitempty"`                             // customers called per second after that
-	Turns         []*Turn                `protobuf:"bytes,9,rep,name=turns,proto3" json:"turns,omitempty"`                             // when places in line will be called; none if nobody knows who is still there
-	Passkeys      bool                   `protobuf:"varint,10,opt,name=passkeys,proto3" json:"passkeys,omitempty"`                     // customers who need no password may come in without a turn
+	Guessed       bool                   `protobuf:"varint,6,opt,name=guessed,proto3" json:"guessed,omitempty"`                         // the pace is a guess, because the line has only just closed
+	SlowForMs     int64                  `protobuf:"varint,7,opt,name=slow_for_ms,json=slowForMs,proto3" json:"slow_for_ms,omitempty"`  // for how long the line is expected to stay this slow
+	Then          float64                `protobuf:"fixed64,8,opt,name=then,proto3" json:"then,omitempty"`                              // customers called per second after that
+	Turns         []*Turn                `protobuf:"bytes,9,rep,name=turns,proto3" json:"turns,omitempty"`                              // when places in line will be called; none if nobody knows who is still there
+	Passkeys      bool                   `protobuf:"varint,10,opt,name=passkeys,proto3" json:"passkeys,omitempty"`                      // customers who need no password may come in without a turn
+	WaitMaxMs     uint32                 `protobuf:"varint,11,opt,name=wait_max_ms,json=waitMaxMs,proto3" json:"wait_max_ms,omitempty"` // the longest wait for which a customer may join; 0: any
+	Fair          bool                   `protobuf:"varint,12,opt,name=fair,proto3" json:"fair,omitempty"`                              // the line has lanes whenever it is closed
+	Lanes         *Lanes                 `protobuf:"bytes,13,opt,name=lanes,proto3" json:"lanes,omitempty"`                             // only when they have changed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1628,6 +1631,189 @@ func (x *Line) GetPasskeys() bool {
 	return false
 }
 
+func (x *Line) GetWaitMaxMs() uint32 {
+	if x != nil {
+		return x.WaitMaxMs
+	}
+	return 0
+}
+
+func (x *Line) GetFair() bool {
+	if x != nil {
+		return x.Fair
+	}
+	return false
+}
+
+func (x *Line) GetLanes() *Lanes {
+	if x != nil {
+		return x.Lanes
+	}
+	return nil
+}
+
+// Lanes is a waiting.Lanes.
+type Lanes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Active        []*LineLane            `protobuf:"bytes,1,rep,name=active,proto3" json:"active,omitempty"`
+	IdleShare     float64                `protobuf:"fixed64,2,opt,name=idle_share,json=idleShare,proto3" json:"idle_share,omitempty"`
+	CommonTier    uint32                 `protobuf:"varint,3,opt,name=common_tier,json=commonTier,proto3" json:"common_tier,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lanes) Reset() {
+	*x = Lanes{}
+	mi := &file_stream_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lanes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lanes) ProtoMessage() {}
+
+func (x *Lanes) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lanes.ProtoReflect.Descriptor instead.
+func (*Lanes) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Lanes) GetActive() []*LineLane {
+	if x != nil {
+		return x.Active
+	}
+	return nil
+}
+
+func (x *Lanes) GetIdleShare() float64 {
+	if x != nil {
+		return x.IdleShare
+	}
+	return 0
+}
+
+func (x *Lanes) GetCommonTier() uint32 {
+	if x != nil {
+		return x.CommonTier
+	}
+	return 0
+}
+
+// LineLane is a waiting.Lane.
+type LineLane struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Partner       uint32                 `protobuf:"varint,1,opt,name=partner,proto3" json:"partner,omitempty"`
+	Preferred     bool                   `protobuf:"varint,2,opt,name=preferred,proto3" json:"preferred,omitempty"`
+	WatermarkMs   int64                  `protobuf:"varint,3,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
+	Places        uint32                 `protobuf:"varint,4,opt,name=places,proto3" json:"places,omitempty"`
+	People        uint32                 `protobuf:"varint,5,opt,name=people,proto3" json:"people,omitempty"`
+	Share         float64                `protobuf:"fixed64,6,opt,name=share,proto3" json:"share,omitempty"`
+	MeanShare     float64                `protobuf:"fixed64,7,opt,name=mean_share,json=meanShare,proto3" json:"mean_share,omitempty"`
+	Turns         []*Turn                `protobuf:"bytes,8,rep,name=turns,proto3" json:"turns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LineLane) Reset() {
+	*x = LineLane{}
+	mi := &file_stream_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LineLane) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LineLane) ProtoMessage() {}
+
+func (x *LineLane) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LineLane.ProtoReflect.Descriptor instead.
+func (*LineLane) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *LineLane) GetPartner() uint32 {
+	if x != nil {
+		return x.Partner
+	}
+	return 0
+}
+
+func (x *LineLane) GetPreferred() bool {
+	if x != nil {
+		return x.Preferred
+	}
+	return false
+}
+
+func (x *LineLane) GetWatermarkMs() int64 {
+	if x != nil {
+		return x.WatermarkMs
+	}
+	return 0
+}
+
+func (x *LineLane) GetPlaces() uint32 {
+	if x != nil {
+		return x.Places
+	}
+	return 0
+}
+
+func (x *LineLane) GetPeople() uint32 {
+	if x != nil {
+		return x.People
+	}
+	return 0
+}
+
+func (x *LineLane) GetShare() float64 {
+	if x != nil {
+		return x.Share
+	}
+	return 0
+}
+
+func (x *LineLane) GetMeanShare() float64 {
+	if x != nil {
+		return x.MeanShare
+	}
+	return 0
+}
+
+func (x *LineLane) GetTurns() []*Turn {
+	if x != nil {
+		return x.Turns
+	}
+	return nil
+}
+
 // Turn says how long it will take until the places up to this one have been called, after the turn before it.
 type Turn struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1639,7 +1825,7 @@ type Turn struct {
 
 func (x *Turn) Reset() {
 	*x = Turn{}
-	mi := &file_stream_proto_msgTypes[12]
+	mi := &file_stream_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1651,7 +1837,7 @@ func (x *Turn) String() string {
 func (*Turn) ProtoMessage() {}
 
 func (x *Turn) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[12]
+	mi := &file_stream_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1664,7 +1850,7 @@ func (x *Turn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turn.ProtoReflect.Descriptor instead.
 func (*Turn) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{12}
+	return file_stream_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Turn) GetPlaces() uint32 {
@@ -1698,9 +1884,10 @@ type Heartbeat struct {
 	SignIns    float64 `protobuf:"fixed64,9,opt,name=sign_ins,json=signIns,proto3" json:"sign_ins,omitempty"` // passwords that the sender can check per second; 0 if unknown. Only to the leader
 	// Only from the leader: how far the clocks of the machines are ahead of the journal's time, as an operator has
 	// accepted.
-	AcceptedOffMs   int64       `protobuf:"zigzag64,10,opt,name=accepted_off_ms,json=acceptedOffMs,proto3" json:"accepted_off_ms,omitempty"`
-	TimeUnconfirmed bool        `protobuf:"varint,23,opt,name=time_unconfirmed,json=timeUnconfirmed,proto3" json:"time_unconfirmed,omitempty"` // only from the leader: no majority of clocks has shown the journal's time since the cold start
-	Attendance      *Attendance `protobuf:"bytes,11,opt,name=attendance,proto3" json:"attendance,omitempty"`                                   // only to the leader, once a second while there is a line
+	AcceptedOffMs   int64         `protobuf:"zigzag64,10,opt,name=accepted_off_ms,json=acceptedOffMs,proto3" json:"accepted_off_ms,omitempty"`
+	TimeUnconfirmed bool          `protobuf:"varint,23,opt,name=time_unconfirmed,json=timeUnconfirmed,proto3" json:"time_unconfirmed,omitempty"` // only from the leader: no majority of clocks has shown the journal's time since the cold start
+	Attendance      *Attendance   `protobuf:"bytes,11,opt,name=attendance,proto3" json:"attendance,omitempty"`                                   // only to the leader, once a second while there is a line
+	LaneAttendance  []*Attendance `protobuf:"bytes,24,rep,name=lane_attendance,json=laneAttendance,proto3" json:"lane_attendance,omitempty"`     // instead of attendance, for the longest lanes of a fair line
 	// Only from a worker with a cache, to the node that it reads at: when this was sent, by the sender's own clock. The first
 	// one subscribes to Touched, and each is answered by one.
 	SentUs        int64       `protobuf:"varint,20,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`
@@ -1712,7 +1899,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_stream_proto_msgTypes[13]
+	mi := &file_stream_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1724,7 +1911,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[13]
+	mi := &file_stream_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1737,7 +1924,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{13}
+	return file_stream_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Heartbeat) GetHealth() *Health {
@@ -1831,6 +2018,13 @@ func (x *Heartbeat) GetAttendance() *Attendance {
 	return nil
 }
 
+func (x *Heartbeat) GetLaneAttendance() []*Attendance {
+	if x != nil {
+		return x.LaneAttendance
+	}
+	return nil
+}
+
 func (x *Heartbeat) GetSentUs() int64 {
 	if x != nil {
 		return x.SentUs
@@ -1866,7 +2060,7 @@ type Steps struct {
 
 func (x *Steps) Reset() {
 	*x = Steps{}
-	mi := &file_stream_proto_msgTypes[14]
+	mi := &file_stream_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1878,7 +2072,7 @@ func (x *Steps) String() string {
 func (*Steps) ProtoMessage() {}
 
 func (x *Steps) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[14]
+	mi := &file_stream_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1891,7 +2085,7 @@ func (x *Steps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steps.ProtoReflect.Descriptor instead.
 func (*Steps) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{14}
+	return file_stream_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Steps) GetPasswords() *Step {
@@ -1933,7 +2127,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_stream_proto_msgTypes[15]
+	mi := &file_stream_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1945,7 +2139,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[15]
+	mi := &file_stream_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1958,7 +2152,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{15}
+	return file_stream_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Step) GetPerSecond() float64 {
@@ -1994,7 +2188,7 @@ type GrantAge struct {
 
 func (x *GrantAge) Reset() {
 	*x = GrantAge{}
-	mi := &file_stream_proto_msgTypes[16]
+	mi := &file_stream_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2006,7 +2200,7 @@ func (x *GrantAge) String() string {
 func (*GrantAge) ProtoMessage() {}
 
 func (x *GrantAge) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[16]
+	mi := &file_stream_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2019,7 +2213,7 @@ func (x *GrantAge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantAge.ProtoReflect.Descriptor instead.
 func (*GrantAge) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{16}
+	return file_stream_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GrantAge) GetPayment() []byte {
@@ -2053,13 +2247,15 @@ type Attendance struct {
 	PlacesMs      []uint64 `protobuf:"varint,3,rep,packed,name=places_ms,json=placesMs,proto3" json:"places_ms,omitempty"`
 	TurnedAway    *Places  `protobuf:"bytes,4,opt,name=turned_away,json=turnedAway,proto3" json:"turned_away,omitempty"` // other customers, who were told that their turn would come too late
 	Asleep        *Places  `protobuf:"bytes,5,opt,name=asleep,proto3" json:"asleep,omitempty"`                           // while nobody polls at the sender: those of the people whose next poll is not due yet
+	Partner       uint32   `protobuf:"varint,6,opt,name=partner,proto3" json:"partner,omitempty"`                        // with preferred, the lane; 0 in a line without lanes
+	Preferred     bool     `protobuf:"varint,7,opt,name=preferred,proto3" json:"preferred,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Attendance) Reset() {
 	*x = Attendance{}
-	mi := &file_stream_proto_msgTypes[17]
+	mi := &file_stream_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2071,7 +2267,7 @@ func (x *Attendance) String() string {
 func (*Attendance) ProtoMessage() {}
 
 func (x *Attendance) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[17]
+	mi := &file_stream_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2084,7 +2280,7 @@ func (x *Attendance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attendance.ProtoReflect.Descriptor instead.
 func (*Attendance) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{17}
+	return file_stream_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Attendance) GetAsOfMs() int64 {
@@ -2122,6 +2318,20 @@ func (x *Attendance) GetAsleep() *Places {
 	return nil
 }
 
+func (x *Attendance) GetPartner() uint32 {
+	if x != nil {
+		return x.Partner
+	}
+	return 0
+}
+
+func (x *Attendance) GetPreferred() bool {
+	if x != nil {
+		return x.Preferred
+	}
+	return false
+}
+
 // Places says where some customers stand in line, as Attendance does.
 type Places struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2133,7 +2343,7 @@ type Places struct {
 
 func (x *Places) Reset() {
 	*x = Places{}
-	mi := &file_stream_proto_msgTypes[18]
+	mi := &file_stream_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2145,7 +2355,7 @@ func (x *Places) String() string {
 func (*Places) ProtoMessage() {}
 
 func (x *Places) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[18]
+	mi := &file_stream_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2158,7 +2368,7 @@ func (x *Places) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Places.ProtoReflect.Descriptor instead.
 func (*Places) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{18}
+	return file_stream_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Places) GetPeople() uint32 {
@@ -2187,7 +2397,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_stream_proto_msgTypes[19]
+	mi := &file_stream_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2199,7 +2409,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[19]
+	mi := &file_stream_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2212,7 +2422,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{19}
+	return file_stream_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Open) GetUpUs() int64 {
@@ -2243,7 +2453,7 @@ type Seat struct {
 
 func (x *Seat) Reset() {
 	*x = Seat{}
-	mi := &file_stream_proto_msgTypes[20]
+	mi := &file_stream_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2255,7 +2465,7 @@ func (x *Seat) String() string {
 func (*Seat) ProtoMessage() {}
 
 func (x *Seat) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[20]
+	mi := &file_stream_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2268,7 +2478,7 @@ func (x *Seat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seat.ProtoReflect.Descriptor instead.
 func (*Seat) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{20}
+	return file_stream_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Seat) GetId() uint64 {
@@ -2315,7 +2525,7 @@ type Leaving struct {
 
 func (x *Leaving) Reset() {
 	*x = Leaving{}
-	mi := &file_stream_proto_msgTypes[21]
+	mi := &file_stream_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2327,7 +2537,7 @@ func (x *Leaving) String() string {
 func (*Leaving) ProtoMessage() {}
 
 func (x *Leaving) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[21]
+	mi := &file_stream_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2340,7 +2550,7 @@ func (x *Leaving) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leaving.ProtoReflect.Descriptor instead.
 func (*Leaving) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{21}
+	return file_stream_proto_rawDescGZIP(), []int{23}
 }
 
 // Connection says whether the node can reach the core. A node sends it after Welcome and at every change.
@@ -2354,7 +2564,7 @@ type Connection struct {
 
 func (x *Connection) Reset() {
 	*x = Connection{}
-	mi := &file_stream_proto_msgTypes[22]
+	mi := &file_stream_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2366,7 +2576,7 @@ func (x *Connection) String() string {
 func (*Connection) ProtoMessage() {}
 
 func (x *Connection) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[22]
+	mi := &file_stream_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2379,7 +2589,7 @@ func (x *Connection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Connection.ProtoReflect.Descriptor instead.
 func (*Connection) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{22}
+	return file_stream_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Connection) GetUp() bool {
@@ -2437,7 +2647,7 @@ type Payment struct {
 
 func (x *Payment) Reset() {
 	*x = Payment{}
-	mi := &file_stream_proto_msgTypes[23]
+	mi := &file_stream_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2449,7 +2659,7 @@ func (x *Payment) String() string {
 func (*Payment) ProtoMessage() {}
 
 func (x *Payment) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[23]
+	mi := &file_stream_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2462,7 +2672,7 @@ func (x *Payment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payment.ProtoReflect.Descriptor instead.
 func (*Payment) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{23}
+	return file_stream_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Payment) GetId() []byte {
@@ -2780,7 +2990,7 @@ type Mandate struct {
 
 func (x *Mandate) Reset() {
 	*x = Mandate{}
-	mi := &file_stream_proto_msgTypes[24]
+	mi := &file_stream_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2792,7 +3002,7 @@ func (x *Mandate) String() string {
 func (*Mandate) ProtoMessage() {}
 
 func (x *Mandate) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[24]
+	mi := &file_stream_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2805,7 +3015,7 @@ func (x *Mandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mandate.ProtoReflect.Descriptor instead.
 func (*Mandate) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{24}
+	return file_stream_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Mandate) GetId() []byte {
@@ -3002,7 +3212,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_stream_proto_msgTypes[25]
+	mi := &file_stream_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3014,7 +3224,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[25]
+	mi := &file_stream_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3027,7 +3237,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{25}
+	return file_stream_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PeriodicLimit) GetMinor() int64 {
@@ -3070,7 +3280,7 @@ type DailyLimit struct {
 
 func (x *DailyLimit) Reset() {
 	*x = DailyLimit{}
-	mi := &file_stream_proto_msgTypes[26]
+	mi := &file_stream_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3082,7 +3292,7 @@ func (x *DailyLimit) String() string {
 func (*DailyLimit) ProtoMessage() {}
 
 func (x *DailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[26]
+	mi := &file_stream_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3095,7 +3305,7 @@ func (x *DailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DailyLimit.ProtoReflect.Descriptor instead.
 func (*DailyLimit) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{26}
+	return file_stream_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DailyLimit) GetMost() *Money {
@@ -3142,7 +3352,7 @@ type Headroom struct {
 
 func (x *Headroom) Reset() {
 	*x = Headroom{}
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3154,7 +3364,7 @@ func (x *Headroom) String() string {
 func (*Headroom) ProtoMessage() {}
 
 func (x *Headroom) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3167,7 +3377,7 @@ func (x *Headroom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Headroom.ProtoReflect.Descriptor instead.
 func (*Headroom) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{27}
+	return file_stream_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Headroom) GetCurrency() string {
@@ -3234,7 +3444,7 @@ type Access struct {
 
 func (x *Access) Reset() {
 	*x = Access{}
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3246,7 +3456,7 @@ func (x *Access) String() string {
 func (*Access) ProtoMessage() {}
 
 func (x *Access) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3259,7 +3469,7 @@ func (x *Access) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Access.ProtoReflect.Descriptor instead.
 func (*Access) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{28}
+	return file_stream_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Access) GetEpoch() uint64 {
@@ -3315,7 +3525,7 @@ type Lane struct {
 
 func (x *Lane) Reset() {
 	*x = Lane{}
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3327,7 +3537,7 @@ func (x *Lane) String() string {
 func (*Lane) ProtoMessage() {}
 
 func (x *Lane) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3340,7 +3550,7 @@ func (x *Lane) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lane.ProtoReflect.Descriptor instead.
 func (*Lane) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{29}
+	return file_stream_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Lane) GetFailures() uint32 {
@@ -3379,7 +3589,7 @@ type Ask struct {
 
 func (x *Ask) Reset() {
 	*x = Ask{}
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3391,7 +3601,7 @@ func (x *Ask) String() string {
 func (*Ask) ProtoMessage() {}
 
 func (x *Ask) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3404,7 +3614,7 @@ func (x *Ask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ask.ProtoReflect.Descriptor instead.
 func (*Ask) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{30}
+	return file_stream_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Ask) GetId() uint64 {
@@ -3511,7 +3721,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3523,7 +3733,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3536,7 +3746,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{31}
+	return file_stream_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Search) GetPartner() uint32 {
@@ -3630,7 +3840,7 @@ type Campaigns struct {
 
 func (x *Campaigns) Reset() {
 	*x = Campaigns{}
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3642,7 +3852,7 @@ func (x *Campaigns) String() string {
 func (*Campaigns) ProtoMessage() {}
 
 func (x *Campaigns) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3655,7 +3865,7 @@ func (x *Campaigns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Campaigns.ProtoReflect.Descriptor instead.
 func (*Campaigns) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{32}
+	return file_stream_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Campaigns) GetPartner() uint32 {
@@ -3705,7 +3915,7 @@ type Days struct {
 
 func (x *Days) Reset() {
 	*x = Days{}
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3717,7 +3927,7 @@ func (x *Days) String() string {
 func (*Days) ProtoMessage() {}
 
 func (x *Days) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3730,7 +3940,7 @@ func (x *Days) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Days.ProtoReflect.Descriptor instead.
 func (*Days) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{33}
+	return file_stream_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Days) GetPartner() uint32 {
@@ -3780,7 +3990,7 @@ type Told struct {
 
 func (x *Told) Reset() {
 	*x = Told{}
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3792,7 +4002,7 @@ func (x *Told) String() string {
 func (*Told) ProtoMessage() {}
 
 func (x *Told) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3805,7 +4015,7 @@ func (x *Told) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Told.ProtoReflect.Descriptor instead.
 func (*Told) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{34}
+	return file_stream_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Told) GetId() uint64 {
@@ -3934,13 +4144,15 @@ type Place struct {
 	Ahead         uint32                 `protobuf:"varint,2,opt,name=ahead,proto3" json:"ahead,omitempty"`
 	Called        bool                   `protobuf:"varint,3,opt,name=called,proto3" json:"called,omitempty"`
 	EnteredMs     int64                  `protobuf:"varint,4,opt,name=entered_ms,json=enteredMs,proto3" json:"entered_ms,omitempty"`
+	Partner       uint32                 `protobuf:"varint,5,opt,name=partner,proto3" json:"partner,omitempty"` // with preferred, the lane; 0 in a line without lanes
+	Preferred     bool                   `protobuf:"varint,6,opt,name=preferred,proto3" json:"preferred,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3952,7 +4164,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3965,7 +4177,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{35}
+	return file_stream_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Place) GetAtMs() int64 {
@@ -3996,6 +4208,20 @@ func (x *Place) GetEnteredMs() int64 {
 	return 0
 }
 
+func (x *Place) GetPartner() uint32 {
+	if x != nil {
+		return x.Partner
+	}
+	return 0
+}
+
+func (x *Place) GetPreferred() bool {
+	if x != nil {
+		return x.Preferred
+	}
+	return false
+}
+
 // Forget cancels an Ask for which nobody waits any more.
 type Forget struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4006,7 +4232,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4018,7 +4244,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4031,7 +4257,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{36}
+	return file_stream_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Forget) GetId() uint64 {
@@ -4056,7 +4282,7 @@ type Touched struct {
 
 func (x *Touched) Reset() {
 	*x = Touched{}
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4068,7 +4294,7 @@ func (x *Touched) String() string {
 func (*Touched) ProtoMessage() {}
 
 func (x *Touched) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4081,7 +4307,7 @@ func (x *Touched) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touched.ProtoReflect.Descriptor instead.
 func (*Touched) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{37}
+	return file_stream_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Touched) GetAll() bool {
@@ -4133,7 +4359,7 @@ type Marks struct {
 
 func (x *Marks) Reset() {
 	*x = Marks{}
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4145,7 +4371,7 @@ func (x *Marks) String() string {
 func (*Marks) ProtoMessage() {}
 
 func (x *Marks) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4158,7 +4384,7 @@ func (x *Marks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Marks.ProtoReflect.Descriptor instead.
 func (*Marks) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{38}
+	return file_stream_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Marks) GetDisputed() []byte {
@@ -4202,7 +4428,7 @@ type Touch struct {
 
 func (x *Touch) Reset() {
 	*x = Touch{}
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4214,7 +4440,7 @@ func (x *Touch) String() string {
 func (*Touch) ProtoMessage() {}
 
 func (x *Touch) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4227,7 +4453,7 @@ func (x *Touch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touch.ProtoReflect.Descriptor instead.
 func (*Touch) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{39}
+	return file_stream_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Touch) GetPart() uint32 {
@@ -4274,7 +4500,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4286,7 +4512,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4299,7 +4525,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{40}
+	return file_stream_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Settings) GetFirst() bool {
@@ -4354,7 +4580,7 @@ type Draining struct {
 
 func (x *Draining) Reset() {
 	*x = Draining{}
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4366,7 +4592,7 @@ func (x *Draining) String() string {
 func (*Draining) ProtoMessage() {}
 
 func (x *Draining) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4379,7 +4605,7 @@ func (x *Draining) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Draining.ProtoReflect.Descriptor instead.
 func (*Draining) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{41}
+	return file_stream_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Draining) GetSinceMs() int64 {
@@ -4407,7 +4633,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4419,7 +4645,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4432,7 +4658,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{42}
+	return file_stream_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *About) GetText() []byte {
@@ -4455,7 +4681,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4467,7 +4693,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4480,7 +4706,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{43}
+	return file_stream_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Key) GetId() uint32 {
@@ -4541,7 +4767,7 @@ type Partner struct {
 
 func (x *Partner) Reset() {
 	*x = Partner{}
-	mi := &file_stream_proto_msgTypes[44]
+	mi := &file_stream_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4553,7 +4779,7 @@ func (x *Partner) String() string {
 func (*Partner) ProtoMessage() {}
 
 func (x *Partner) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[44]
+	mi := &file_stream_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4566,7 +4792,7 @@ func (x *Partner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Partner.ProtoReflect.Descriptor instead.
 func (*Partner) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{44}
+	return file_stream_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Partner) GetId() uint32 {
@@ -4705,7 +4931,7 @@ type Customer struct {
 
 func (x *Customer) Reset() {
 	*x = Customer{}
-	mi := &file_stream_proto_msgTypes[45]
+	mi := &file_stream_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4717,7 +4943,7 @@ func (x *Customer) String() string {
 func (*Customer) ProtoMessage() {}
 
 func (x *Customer) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[45]
+	mi := &file_stream_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4730,7 +4956,7 @@ func (x *Customer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Customer.ProtoReflect.Descriptor instead.
 func (*Customer) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{45}
+	return file_stream_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Customer) GetId() uint64 {
@@ -4901,7 +5127,7 @@ type SentCode struct {
 
 func (x *SentCode) Reset() {
 	*x = SentCode{}
-	mi := &file_stream_proto_msgTypes[46]
+	mi := &file_stream_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4913,7 +5139,7 @@ func (x *SentCode) String() string {
 func (*SentCode) ProtoMessage() {}
 
 func (x *SentCode) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[46]
+	mi := &file_stream_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4926,7 +5152,7 @@ func (x *SentCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SentCode.ProtoReflect.Descriptor instead.
 func (*SentCode) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{46}
+	return file_stream_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SentCode) GetSubject() []byte {
@@ -4976,7 +5202,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_stream_proto_msgTypes[47]
+	mi := &file_stream_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4988,7 +5214,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[47]
+	mi := &file_stream_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5001,7 +5227,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{47}
+	return file_stream_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Block) GetAtMs() int64 {
@@ -5035,7 +5261,7 @@ type Money struct {
 
 func (x *Money) Reset() {
 	*x = Money{}
-	mi := &file_stream_proto_msgTypes[48]
+	mi := &file_stream_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5047,7 +5273,7 @@ func (x *Money) String() string {
 func (*Money) ProtoMessage() {}
 
 func (x *Money) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[48]
+	mi := &file_stream_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5060,7 +5286,7 @@ func (x *Money) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Money.ProtoReflect.Descriptor instead.
 func (*Money) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{48}
+	return file_stream_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Money) GetMinor() int64 {
@@ -5091,7 +5317,7 @@ type Passkey struct {
 
 func (x *Passkey) Reset() {
 	*x = Passkey{}
-	mi := &file_stream_proto_msgTypes[49]
+	mi := &file_stream_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5103,7 +5329,7 @@ func (x *Passkey) String() string {
 func (*Passkey) ProtoMessage() {}
 
 func (x *Passkey) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[49]
+	mi := &file_stream_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5116,7 +5342,7 @@ func (x *Passkey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passkey.ProtoReflect.Descriptor instead.
 func (*Passkey) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{49}
+	return file_stream_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Passkey) GetId() []byte {
@@ -5173,7 +5399,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_stream_proto_msgTypes[50]
+	mi := &file_stream_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5185,7 +5411,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[50]
+	mi := &file_stream_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5198,7 +5424,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{50}
+	return file_stream_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Account) GetNumber() string {
@@ -5244,7 +5470,7 @@ type Health struct {
 
 func (x *Health) Reset() {
 	*x = Health{}
-	mi := &file_stream_proto_msgTypes[51]
+	mi := &file_stream_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5256,7 +5482,7 @@ func (x *Health) String() string {
 func (*Health) ProtoMessage() {}
 
 func (x *Health) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[51]
+	mi := &file_stream_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5269,7 +5495,7 @@ func (x *Health) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Health.ProtoReflect.Descriptor instead.
 func (*Health) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{51}
+	return file_stream_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Health) GetWriteUs() int64 {
@@ -5423,7 +5649,7 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\bR\bapproved\"H\n" +
 	"\x06Levels\x12\x14\n" +
 	"\x05words\x18\x01 \x03(\x06R\x05words\x12(\n" +
-	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\x96\x02\n" +
+	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\xf7\x02\n" +
 	"\x04Line\x12\x16\n" +
 	"\x06closed\x18\x01 \x01(\bR\x06closed\x12!\n" +
 	"\fwatermark_ms\x18\x02 \x01(\x03R\vwatermarkMs\x12\x1d\n" +
@@ -5435,10 +5661,29 @@ const file_stream_proto_rawDesc = "" +
 	"\x04then\x18\b \x01(\x01R\x04then\x12*\n" +
 	"\x05turns\x18\t \x03(\v2\x14.netbank.stream.TurnR\x05turns\x12\x1a\n" +
 	"\bpasskeys\x18\n" +
-	" \x01(\bR\bpasskeysJ\x04\b\x04\x10\x05\"9\n" +
+	" \x01(\bR\bpasskeys\x12\x1e\n" +
+	"\vwait_max_ms\x18\v \x01(\rR\twaitMaxMs\x12\x12\n" +
+	"\x04fair\x18\f \x01(\bR\x04fair\x12+\n" +
+	"\x05lanes\x18\r \x01(\v2\x15.netbank.stream.LanesR\x05lanesJ\x04\b\x04\x10\x05\"y\n" +
+	"\x05Lanes\x120\n" +
+	"\x06active\x18\x01 \x03(\v2\x18.netbank.stream.LineLaneR\x06active\x12\x1d\n" +
+	"\n" +
+	"idle_share\x18\x02 \x01(\x01R\tidleShare\x12\x1f\n" +
+	"\vcommon_tier\x18\x03 \x01(\rR\n" +
+	"commonTier\"\xf6\x01\n" +
+	"\bLineLane\x12\x18\n" +
+	"\apartner\x18\x01 \x01(\rR\apartner\x12\x1c\n" +
+	"\tpreferred\x18\x02 \x01(\bR\tpreferred\x12!\n" +
+	"\fwatermark_ms\x18\x03 \x01(\x03R\vwatermarkMs\x12\x16\n" +
+	"\x06places\x18\x04 \x01(\rR\x06places\x12\x16\n" +
+	"\x06people\x18\x05 \x01(\rR\x06people\x12\x14\n" +
+	"\x05share\x18\x06 \x01(\x01R\x05share\x12\x1d\n" +
+	"\n" +
+	"mean_share\x18\a \x01(\x01R\tmeanShare\x12*\n" +
+	"\x05turns\x18\b \x03(\v2\x14.netbank.stream.TurnR\x05turns\"9\n" +
 	"\x04Turn\x12\x16\n" +
 	"\x06places\x18\x01 \x01(\rR\x06places\x12\x19\n" +
-	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\xc6\x04\n" +
+	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\x8b\x05\n" +
 	"\tHeartbeat\x12.\n" +
 	"\x06health\x18\x1e \x01(\v2\x16.netbank.stream.HealthR\x06health\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -5457,7 +5702,8 @@ const file_stream_proto_rawDesc = "" +
 	"\x10time_unconfirmed\x18\x17 \x01(\bR\x0ftimeUnconfirmed\x12:\n" +
 	"\n" +
 	"attendance\x18\v \x01(\v2\x1a.netbank.stream.AttendanceR\n" +
-	"attendance\x12\x17\n" +
+	"attendance\x12C\n" +
+	"\x0flane_attendance\x18\x18 \x03(\v2\x1a.netbank.stream.AttendanceR\x0elaneAttendance\x12\x17\n" +
 	"\asent_us\x18\x14 \x01(\x03R\x06sentUs\x127\n" +
 	"\n" +
 	"grant_ages\x18\x15 \x03(\v2\x18.netbank.stream.GrantAgeR\tgrantAges\x12+\n" +
@@ -5477,7 +5723,7 @@ const file_stream_proto_rawDesc = "" +
 	"\apayment\x18\x01 \x01(\fR\apayment\x12\x1d\n" +
 	"\n" +
 	"granted_ms\x18\x02 \x01(\x03R\tgrantedMs\x12\x15\n" +
-	"\x06age_us\x18\x03 \x01(\x03R\x05ageUs\"\xc4\x01\n" +
+	"\x06age_us\x18\x03 \x01(\x03R\x05ageUs\"\xfc\x01\n" +
 	"\n" +
 	"Attendance\x12\x18\n" +
 	"\bas_of_ms\x18\x01 \x01(\x03R\x06asOfMs\x12\x16\n" +
@@ -5485,7 +5731,9 @@ const file_stream_proto_rawDesc = "" +
 	"\tplaces_ms\x18\x03 \x03(\x04R\bplacesMs\x127\n" +
 	"\vturned_away\x18\x04 \x01(\v2\x16.netbank.stream.PlacesR\n" +
 	"turnedAway\x12.\n" +
-	"\x06asleep\x18\x05 \x01(\v2\x16.netbank.stream.PlacesR\x06asleep\"=\n" +
+	"\x06asleep\x18\x05 \x01(\v2\x16.netbank.stream.PlacesR\x06asleep\x12\x18\n" +
+	"\apartner\x18\x06 \x01(\rR\apartner\x12\x1c\n" +
+	"\tpreferred\x18\a \x01(\bR\tpreferred\"=\n" +
 	"\x06Places\x12\x16\n" +
 	"\x06people\x18\x01 \x01(\rR\x06people\x12\x1b\n" +
 	"\tplaces_ms\x18\x02 \x03(\x04R\bplacesMs\"G\n" +
@@ -5682,13 +5930,15 @@ const file_stream_proto_rawDesc = "" +
 	"statistics\x18\f \x01(\fR\n" +
 	"statistics\x12\x16\n" +
 	"\x06denied\x18@ \x03(\x04R\x06denied\x12\x1c\n" +
-	"\tcampaigns\x18\r \x03(\fR\tcampaigns\"i\n" +
+	"\tcampaigns\x18\r \x03(\fR\tcampaigns\"\xa1\x01\n" +
 	"\x05Place\x12\x13\n" +
 	"\x05at_ms\x18\x01 \x01(\x03R\x04atMs\x12\x14\n" +
 	"\x05ahead\x18\x02 \x01(\rR\x05ahead\x12\x16\n" +
 	"\x06called\x18\x03 \x01(\bR\x06called\x12\x1d\n" +
 	"\n" +
-	"entered_ms\x18\x04 \x01(\x03R\tenteredMs\"\x18\n" +
+	"entered_ms\x18\x04 \x01(\x03R\tenteredMs\x12\x18\n" +
+	"\apartner\x18\x05 \x01(\rR\apartner\x12\x1c\n" +
+	"\tpreferred\x18\x06 \x01(\bR\tpreferred\"\x18\n" +
 	"\x06Forget\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"\x97\x01\n" +
 	"\aTouched\x12\x10\n" +
@@ -5856,7 +6106,7 @@ func file_stream_proto_rawDescGZIP() []byte {
 }
 
 var file_stream_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
 var file_stream_proto_goTypes = []any{
 	(Role)(0),             // 0: netbank.stream.Role
 	(Kind)(0),             // 1: netbank.stream.Kind
@@ -5874,46 +6124,48 @@ var file_stream_proto_goTypes = []any{
 	(*Answered)(nil),      // 13: netbank.stream.Answered
 	(*Levels)(nil),        // 14: netbank.stream.Levels
 	(*Line)(nil),          // 15: netbank.stream.Line
-	(*Turn)(nil),          // 16: netbank.stream.Turn
-	(*Heartbeat)(nil),     // 17: netbank.stream.Heartbeat
-	(*Steps)(nil),         // 18: netbank.stream.Steps
-	(*Step)(nil),          // 19: netbank.stream.Step
-	(*GrantAge)(nil),      // 20: netbank.stream.GrantAge
-	(*Attendance)(nil),    // 21: netbank.stream.Attendance
-	(*Places)(nil),        // 22: netbank.stream.Places
-	(*Open)(nil),          // 23: netbank.stream.Open
-	(*Seat)(nil),          // 24: netbank.stream.Seat
-	(*Leaving)(nil),       // 25: netbank.stream.Leaving
-	(*Connection)(nil),    // 26: netbank.stream.Connection
-	(*Payment)(nil),       // 27: netbank.stream.Payment
-	(*Mandate)(nil),       // 28: netbank.stream.Mandate
-	(*PeriodicLimit)(nil), // 29: netbank.stream.PeriodicLimit
-	(*DailyLimit)(nil),    // 30: netbank.stream.DailyLimit
-	(*Headroom)(nil),      // 31: netbank.stream.Headroom
-	(*Access)(nil),        // 32: netbank.stream.Access
-	(*Lane)(nil),          // 33: netbank.stream.Lane
-	(*Ask)(nil),           // 34: netbank.stream.Ask
-	(*Search)(nil),        // 35: netbank.stream.Search
-	(*Campaigns)(nil),     // 36: netbank.stream.Campaigns
-	(*Days)(nil),          // 37: netbank.stream.Days
-	(*Told)(nil),          // 38: netbank.stream.Told
-	(*Place)(nil),         // 39: netbank.stream.Place
-	(*Forget)(nil),        // 40: netbank.stream.Forget
-	(*Touched)(nil),       // 41: netbank.stream.Touched
-	(*Marks)(nil),         // 42: netbank.stream.Marks
-	(*Touch)(nil),         // 43: netbank.stream.Touch
-	(*Settings)(nil),      // 44: netbank.stream.Settings
-	(*Draining)(nil),      // 45: netbank.stream.Draining
-	(*About)(nil),         // 46: netbank.stream.About
-	(*Key)(nil),           // 47: netbank.stream.Key
-	(*Partner)(nil),       // 48: netbank.stream.Partner
-	(*Customer)(nil),      // 49: netbank.stream.Customer
-	(*SentCode)(nil),      // 50: netbank.stream.SentCode
-	(*Block)(nil),         // 51: netbank.stream.Block
-	(*Money)(nil),         // 52: netbank.stream.Money
-	(*Passkey)(nil),       // 53: netbank.stream.Passkey
-	(*Account)(nil),       // 54: netbank.stream.Account
-	(*Health)(nil),        // 55: netbank.stream.Health
+	(*Lanes)(nil),         // 16: netbank.stream.Lanes
+	(*LineLane)(nil),      // 17: netbank.stream.LineLane
+	(*Turn)(nil),          // 18: netbank.stream.Turn
+	(*Heartbeat)(nil),     // 19: netbank.stream.Heartbeat
+	(*Steps)(nil),         // 20: netbank.stream.Steps
+	(*Step)(nil),          // 21: netbank.stream.Step
+	(*GrantAge)(nil),      // 22: netbank.stream.GrantAge
+	(*Attendance)(nil),    // 23: netbank.stream.Attendance
+	(*Places)(nil),        // 24: netbank.stream.Places
+	(*Open)(nil),          // 25: netbank.stream.Open
+	(*Seat)(nil),          // 26: netbank.stream.Seat
+	(*Leaving)(nil),       // 27: netbank.stream.Leaving
+	(*Connection)(nil),    // 28: netbank.stream.Connection
+	(*Payment)(nil),       // 29: netbank.stream.Payment
+	(*Mandate)(nil),       // 30: netbank.stream.Mandate
+	(*PeriodicLimit)(nil), // 31: netbank.stream.PeriodicLimit
+	(*DailyLimit)(nil),    // 32: netbank.stream.DailyLimit
+	(*Headroom)(nil),      // 33: netbank.stream.Headroom
+	(*Access)(nil),        // 34: netbank.stream.Access
+	(*Lane)(nil),          // 35: netbank.stream.Lane
+	(*Ask)(nil),           // 36: netbank.stream.Ask
+	(*Search)(nil),        // 37: netbank.stream.Search
+	(*Campaigns)(nil),     // 38: netbank.stream.Campaigns
+	(*Days)(nil),          // 39: netbank.stream.Days
+	(*Told)(nil),          // 40: netbank.stream.Told
+	(*Place)(nil),         // 41: netbank.stream.Place
+	(*Forget)(nil),        // 42: netbank.stream.Forget
+	(*Touched)(nil),       // 43: netbank.stream.Touched
+	(*Marks)(nil),         // 44: netbank.stream.Marks
+	(*Touch)(nil),         // 45: netbank.stream.Touch
+	(*Settings)(nil),      // 46: netbank.stream.Settings
+	(*Draining)(nil),      // 47: netbank.stream.Draining
+	(*About)(nil),         // 48: netbank.stream.About
+	(*Key)(nil),           // 49: netbank.stream.Key
+	(*Partner)(nil),       // 50: netbank.stream.Partner
+	(*Customer)(nil),      // 51: netbank.stream.Customer
+	(*SentCode)(nil),      // 52: netbank.stream.SentCode
+	(*Block)(nil),         // 53: netbank.stream.Block
+	(*Money)(nil),         // 54: netbank.stream.Money
+	(*Passkey)(nil),       // 55: netbank.stream.Passkey
+	(*Account)(nil),       // 56: netbank.stream.Account
+	(*Health)(nil),        // 57: netbank.stream.Health
 }
 var file_stream_proto_depIdxs = []int32{
 	5,  // 0: netbank.stream.Frame.messages:type_name -> netbank.stream.Message
@@ -5926,68 +6178,72 @@ var file_stream_proto_depIdxs = []int32{
 	12, // 7: netbank.stream.Message.go:type_name -> netbank.stream.Go
 	13, // 8: netbank.stream.Message.answered:type_name -> netbank.stream.Answered
 	14, // 9: netbank.stream.Message.levels:type_name -> netbank.stream.Levels
-	17, // 10: netbank.stream.Message.heartbeat:type_name -> netbank.stream.Heartbeat
-	23, // 11: netbank.stream.Message.open:type_name -> netbank.stream.Open
-	25, // 12: netbank.stream.Message.leaving:type_name -> netbank.stream.Leaving
-	34, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
-	38, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
-	40, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
-	44, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
-	46, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
-	26, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
-	41, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
-	42, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
+	19, // 10: netbank.stream.Message.heartbeat:type_name -> netbank.stream.Heartbeat
+	25, // 11: netbank.stream.Message.open:type_name -> netbank.stream.Open
+	27, // 12: netbank.stream.Message.leaving:type_name -> netbank.stream.Leaving
+	36, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
+	40, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
+	42, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
+	46, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
+	48, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
+	28, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
+	43, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
+	44, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
 	0,  // 21: netbank.stream.Hello.role:type_name -> netbank.stream.Role
 	14, // 22: netbank.stream.Welcome.levels:type_name -> netbank.stream.Levels
 	1,  // 23: netbank.stream.Call.kind:type_name -> netbank.stream.Kind
 	2,  // 24: netbank.stream.Result.error:type_name -> netbank.stream.Error
-	27, // 25: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
-	32, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
-	27, // 27: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
+	29, // 25: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
+	34, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
+	29, // 27: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
 	9,  // 28: netbank.stream.Answered.next:type_name -> netbank.stream.Call
 	15, // 29: netbank.stream.Levels.line:type_name -> netbank.stream.Line
-	16, // 30: netbank.stream.Line.turns:type_name -> netbank.stream.Turn
-	55, // 31: netbank.stream.Heartbeat.health:type_name -> netbank.stream.Health
-	21, // 32: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
-	20, // 33: netbank.stream.Heartbeat.grant_ages:type_name -> netbank.stream.GrantAge
-	18, // 34: netbank.stream.Heartbeat.steps:type_name -> netbank.stream.Steps
-	19, // 35: netbank.stream.Steps.passwords:type_name -> netbank.stream.Step
-	19, // 36: netbank.stream.Steps.messages:type_name -> netbank.stream.Step
-	22, // 37: netbank.stream.Attendance.turned_away:type_name -> netbank.stream.Places
-	22, // 38: netbank.stream.Attendance.asleep:type_name -> netbank.stream.Places
-	24, // 39: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
-	29, // 40: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
-	52, // 41: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
-	33, // 42: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
-	3,  // 43: netbank.stream.Ask.what:type_name -> netbank.stream.What
-	35, // 44: netbank.stream.Ask.search:type_name -> netbank.stream.Search
-	37, // 45: netbank.stream.Ask.days:type_name -> netbank.stream.Days
-	36, // 46: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
-	27, // 47: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
-	49, // 48: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
-	32, // 49: netbank.stream.Told.access:type_name -> netbank.stream.Access
-	27, // 50: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
-	39, // 51: netbank.stream.Told.place:type_name -> netbank.stream.Place
-	51, // 52: netbank.stream.Told.block:type_name -> netbank.stream.Block
-	28, // 53: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
-	43, // 54: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
-	32, // 55: netbank.stream.Touch.access:type_name -> netbank.stream.Access
-	47, // 56: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
-	48, // 57: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
-	45, // 58: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
-	52, // 59: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
-	51, // 60: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
-	54, // 61: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
-	53, // 62: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
-	52, // 63: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
-	30, // 64: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
-	31, // 65: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
-	50, // 66: netbank.stream.Customer.codes:type_name -> netbank.stream.SentCode
-	67, // [67:67] is the sub-list for method output_type
-	67, // [67:67] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	18, // 30: netbank.stream.Line.turns:type_name -> netbank.stream.Turn
+	16, // 31: netbank.stream.Line.lanes:type_name -> netbank.stream.Lanes
+	17, // 32: netbank.stream.Lanes.active:type_name -> netbank.stream.LineLane
+	18, // 33: netbank.stream.LineLane.turns:type_name -> netbank.stream.Turn
+	57, // 34: netbank.stream.Heartbeat.health:type_name -> netbank.stream.Health
+	23, // 35: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
+	23, // 36: netbank.stream.Heartbeat.lane_attendance:type_name -> netbank.stream.Attendance
+	22, // 37: netbank.stream.Heartbeat.grant_ages:type_name -> netbank.stream.GrantAge
+	20, // 38: netbank.stream.Heartbeat.steps:type_name -> netbank.stream.Steps
+	21, // 39: netbank.stream.Steps.passwords:type_name -> netbank.stream.Step
+	21, // 40: netbank.stream.Steps.messages:type_name -> netbank.stream.Step
+	24, // 41: netbank.stream.Attendance.turned_away:type_name -> netbank.stream.Places
+	24, // 42: netbank.stream.Attendance.asleep:type_name -> netbank.stream.Places
+	26, // 43: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
+	31, // 44: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
+	54, // 45: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
+	35, // 46: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
+	3,  // 47: netbank.stream.Ask.what:type_name -> netbank.stream.What
+	37, // 48: netbank.stream.Ask.search:type_name -> netbank.stream.Search
+	39, // 49: netbank.stream.Ask.days:type_name -> netbank.stream.Days
+	38, // 50: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
+	29, // 51: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
+	51, // 52: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
+	34, // 53: netbank.stream.Told.access:type_name -> netbank.stream.Access
+	29, // 54: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
+	41, // 55: netbank.stream.Told.place:type_name -> netbank.stream.Place
+	53, // 56: netbank.stream.Told.block:type_name -> netbank.stream.Block
+	30, // 57: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
+	45, // 58: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
+	34, // 59: netbank.stream.Touch.access:type_name -> netbank.stream.Access
+	49, // 60: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
+	50, // 61: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
+	47, // 62: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
+	54, // 63: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
+	53, // 64: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
+	56, // 65: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
+	55, // 66: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
+	54, // 67: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
+	32, // 68: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
+	33, // 69: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
+	52, // 70: netbank.stream.Customer.codes:type_name -> netbank.stream.SentCode
+	71, // [71:71] is the sub-list for method output_type
+	71, // [71:71] is the sub-list for method input_type
+	71, // [71:71] is the sub-list for extension type_name
+	71, // [71:71] is the sub-list for extension extendee
+	0,  // [0:71] is the sub-list for field type_name
 }
 
 func init() { file_stream_proto_init() }
@@ -6017,14 +6273,14 @@ func file_stream_proto_init() {
 		(*Message_Touched)(nil),
 		(*Message_Marks)(nil),
 	}
-	file_stream_proto_msgTypes[13].OneofWrappers = []any{}
+	file_stream_proto_msgTypes[15].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_stream_proto_rawDesc), len(file_stream_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   52,
+			NumMessages:   54,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

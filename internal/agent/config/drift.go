@@ -37,6 +37,7 @@ func (c *Config) SettingChecksums() map[string]uint32 {
 		all["--archive"] = crc32.ChecksumIEEE([]byte(strings.TrimRight(c.Archive, "/")))
 		all["--join-by-key"] = crc32.ChecksumIEEE(fmt.Append(nil, c.JoinByKey))
 		all["--hold-payments"] = crc32.ChecksumIEEE(fmt.Append(nil, c.HoldPayments))
+		all["--fair-line"] = crc32.ChecksumIEEE(fmt.Append(nil, c.FairLine))
 		all["--reference-range"] = uint32(c.ReferenceRange)
 		all["--archive-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveKeep))
 		all["--archive-events-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveEventsKeep))

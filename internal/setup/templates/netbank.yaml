@@ -18,6 +18,8 @@ bank-name: {{printf "%q" .BankName}}
 customer-url: {{printf "%q" .URL.String}}
 # Over HTTPS, every cookie has the prefix __Host- or __Secure-.
 prefix-cookies: true
+# Partners share the waiting line by weight, so that a sale of one does not hold up the others.
+fair-line: true
 {{- with .Given "message-"}}{{.}}{{else}}
 # Without a gateway for text messages, customers need an authenticator or a passkey.
 # message-gateway: https://sms.bank.example/v1/messages

@@ -21,6 +21,8 @@ type Plan struct {
 	Level         string             `json:"level,omitempty"`   // the least
 	Workers       uint32             `json:"workers,omitempty"` // the least
 	Advice        string             `json:"advice,omitempty"`  // for the capacity feed
+
+	LineWaitMaxSeconds uint32 `json:"lineWaitMaxSeconds,omitempty"`
 }
 
 // YAML returns the plan as a file that ReadPlan reads.

@@ -158,6 +158,8 @@ type Policy struct {
 	// RedirectShare is the part of the core's capacity that redirect customers get during a rush of express debits. It is 0
 	// in the answer of an earlier release.
 	RedirectShare float64 `json:"redirectShare,omitempty"`
+	// LineWaitMaxSeconds is the longest expected wait for which a customer may join the line; 0 allows any.
+	LineWaitMaxSeconds int `json:"lineWaitMaxSeconds,omitempty"`
 	// CoreCapacity is how many payments a second the core can do according to an operator; 0 if none says.
 	CoreCapacity int        `json:"coreCapacity,omitempty"`
 	At           *time.Time `json:"at,omitempty"`
@@ -165,8 +167,8 @@ type Policy struct {
 	Operator     string     `json:"operator,omitempty"`
 }
 
-// PolicyRequest is the body of POST /api/v1/policy. It replaces the whole policy, except for a redirect share or a
-// capacity that is left out.
+// PolicyRequest is the body of POST /api/v1/policy. It replaces the whole policy, except for a redirect share, a
+// capacity or a longest wait that is left out.
 type PolicyRequest struct {
 	Fence   uint64             `json:"fence"` // Policy.Version as it was seen
 	Shares  map[string]float64 `json:"shares"`
@@ -178,4 +180,6 @@ type PolicyRequest struct {
 	RedirectShare *float64 `json:"redirectShare,omitempty"`
 	// CoreCapacity is nil to keep the present value, and 0 to clear it.
 	CoreCapacity *int `json:"coreCapacity,omitempty"`
+	// LineWaitMaxSeconds is nil to keep the present value, and 0 to clear it.
+	LineWaitMaxSeconds *int `json:"lineWaitMaxSeconds,omitempty"`
 }

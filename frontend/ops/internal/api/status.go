@@ -104,6 +104,20 @@ type LineStatus struct {
 	Carried   *float64   `json:"carried,omitempty"`   // capacity in customers a second; only on the leader
 	NoShows   *float64   `json:"noShows,omitempty"`   // share of those called who do not come; only on the leader
 	Waits     Waits      `json:"waits"`               // of customers admitted by this node since it started
+
+	Fair           bool `json:"fair,omitempty"`           // --fair-line is in force
+	WaitMaxSeconds int  `json:"waitMaxSeconds,omitempty"` // for newcomers; only while closed
+	// Lanes are the longest lanes of a fair line that is closed, and then all others as one. The pointer keeps LineStatus comparable.
+	Lanes *[]LaneStatus `json:"lanes,omitempty"`
+}
+
+// LaneStatus is the state of one lane, or of all that are not named.
+type LaneStatus struct {
+	Partner     uint32 `json:"partner,omitempty"` // missing for the others
+	Name        string `json:"name,omitempty"`
+	Preferred   bool   `json:"preferred,omitempty"` // for customers of the better tiers
+	Waiting     int    `json:"waiting"`
+	WaitSeconds *int   `json:"waitSeconds,omitempty"` // of a newcomer, at the present pace; missing if nobody can say
 }
 
 // Waits compares waiting times in the line with the range that customers were first shown.

@@ -76,6 +76,12 @@ func changesBetween(before *api.Settings, after *api.Settings) (all []beforeAfte
 		compare(localize("plans.share", "class", name), func(s *api.Settings) localized { return share(s.Policy.Shares[class]) })
 	}
 	compare(localize("plans.redirect-share"), func(s *api.Settings) localized { return share(s.Policy.RedirectShare) })
+	compare(localize("now.wait-max"), func(s *api.Settings) localized {
+		if s.Policy.LineWaitMaxSeconds == 0 {
+			return localize("plans.no-wait-max")
+		}
+		return localize("now.wait-seconds", "n", s.Policy.LineWaitMaxSeconds)
+	})
 	partners := slices.Sorted(maps.Keys(before.Policy.Weights))
 	for _, partner := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(partners, maps.Keys(after.Policy.Weights))))) {
 		compare(localize("plans.weight", "partner", partner),

@@ -1,0 +1,135 @@
+package cluster
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"netbank/cluster/gate"
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+	"netbank/cluster/stream/wire"
+	"netbank/internal/waiting"
+)
+
+// forecastEvery is how often the leader tells the nodes the lanes' lengths and shares.
+const forecastEvery = time.Second
+
+// laneController is the leader's state of a fair line. It begins anew whenever the line closes.
+type laneController struct {
+	scheduler  waiting.Scheduler
+	backlogs   []waiting.Backlog // memory for callLanes
+	forecast   *waiting.Lanes    // nil unless the line is fair and closed
+	encoded    *wire.Lanes       // the same for followers
+	forecastAt gate.Time
+	last       gate.Turn // when all who wait will have been called, which is the turn of a visitor without a payment
+}
+
+// recordFairness brings Config.FairLine into the journal, and the journal's mode to all nodes. A closed line keeps its mode.
+func (l *leader) recordFairness(now journal.Line) {
+	if now.Closed {
+		return
+	}
+	if fair := l.n.cfg.FairLine; fair != now.Fair && l.version >= journal.VersionLanes && !l.line.moving {
+		l.proposeMove(&command.MoveLine{Fair: &fair}, 0, float64(now.Waiting))
+	}
+	if l.n.Line().Fair != now.Fair {
+		l.n.lineState.Store(&Line{Watermark: now.Watermark, Fair: now.Fair})
+		l.broadcastShedding()
+	}
+}
+
+// callLanes returns the moves that call due customers, and how many places they pass whose customers have left.
+func (lc *lineController) callLanes(m *journal.Machine, due int) (moves []*command.MoveLane, gone float64) {
+	c := &lc.lanes
+	c.backlogs = c.backlogs[:0]
+	for lane := range m.Lanes() {
+		if lane.Len() > 0 {
+			c.backlogs = append(c.backlogs, waiting.Backlog{ID: lane.Lane(), Places: lane.Len()})
+		}
+	}
+	c.scheduler.Call(due, c.backlogs, func(id journal.LineLane, turns int) float64 {
+		lane := m.LanePlaces(id)
+		to, left := lc.presence[id].call(lane, turns)
+		moves = append(moves, &command.MoveLane{Partner: uint32(id.Partner), Preferred: id.Preferred, WatermarkMs: int64(to)})
+		gone += left
+		return float64(lane.Ahead(to)) - left
+	})
+	return moves, gone
+}
+
+// forecastLanes renews the weights and the forecast when that is due.
+func (l *leader) forecastLanes(now journal.Line, pace *gate.Pace) {
+	lc, c := &l.line, &l.line.lanes
+	if !now.Fair || !now.Closed {
+		*c = laneController{}
+		return
+	}
+	if c.forecast != nil && l.now-c.forecastAt < forecastEvery {
+		return
+	}
+	elapsed := min(l.now-c.forecastAt, 2*forecastEvery)
+	c.forecastAt = l.now
+	var lanes []waiting.Lane
+	l.n.log.View(func(m *journal.Machine) { lanes = lc.countLanes(m) })
+	c.scheduler.SetWeights(l.n.lineWeights(lanes))
+	c.forecast = c.scheduler.Forecast(lanes, pace.PerSecond, l.n.Line().Lanes, elapsed)
+	c.forecast.CommonTier = l.n.commonTier()
+
+	c.last = gate.Turn{Ahead: now.Waiting}
+	people := 0
+	for i := range lanes {
+		lane := &lanes[i]
+		people += lane.People
+		c.last.After = max(c.last.After, lane.SetTurns(pace, lc.groups[lane.ID]))
+	}
+	c.encoded = encodeLanes(c.forecast)
+	var all []gate.Group
+	if len(lc.groups) > 0 {
+		all = []gate.Group{{Places: now.Waiting, There: float64(people)}}
+	}
+	lc.room.Stand(all)
+}
+
+// countLanes returns the lanes with their lengths.
+func (lc *lineController) countLanes(m *journal.Machine) []waiting.Lane {
+	lanes := make([]waiting.Lane, 0, len(lc.lanes.backlogs))
+	for places := range m.Lanes() {
+		lane := waiting.Lane{Backlog: waiting.Backlog{ID: places.Lane(), Places: places.Len()}, Watermark: places.Watermark(), People: places.Len()}
+		if present := lc.presence[lane.ID]; present != nil {
+			people := present.people(places, placeMax) - present.people(places, lane.Watermark)
+			lane.People = min(int(math.Round(people)), lane.Places)
+		}
+		lanes = append(lanes, lane)
+	}
+	return lanes
+}
+
+// lineWeights returns the partners' weights in the line. What campaigns leave is divided only among the partners that wait.
+// Divided among all, it would give a small one next to nothing.
+func (n *Node) lineWeights(lanes []waiting.Lane) map[uint32]float64 {
+	schedule := n.Schedule()
+	grants := schedule.Grants()
+	others := 0
+	var counted journal.PartnerID
+	for i := range lanes {
+		partner := lanes[i].ID.Partner
+		granted := slices.ContainsFunc(grants, func(g journal.Granted) bool { return g.Partner == partner })
+		if lanes[i].Places > 0 && partner != counted && !granted {
+			counted = partner
+			others++
+		}
+	}
+	return n.policyAmong(schedule.Active(), len(grants)+max(others, 1)).Weights
+}
+
+// commonTier returns the tier with the most customers, or the worse of two. Just after a start it goes by those counted so far.
+func (n *Node) commonTier() (common uint8) {
+	counts, _ := n.countTiersPage()
+	for tier, count := range counts {
+		if count >= max(counts[common], 1) {
+			common = uint8(tier)
+		}
+	}
+	return common
+}
