@@ -18,16 +18,26 @@ const (
 	lineSample  = 16_384          // the most customers who are looked at for that
 )
 
-// line is the waiting line of a run. It uses the real gate.Room. The queue that the journal would keep is a slice.
+// line is the waiting line of a run. It uses the real gate.Room and waiting.Scheduler.
 type line struct {
 	room    *gate.Room
+	lanes   []lane        // ordered by ID; a line that is not fair has one
+	pace    gate.Pace     // as of the last tick
+	counted time.Duration // when the room was last told who is still there
+
+	scheduler waiting.Scheduler
+	forecast  *waiting.Lanes // nil with one lane
+}
+
+// lane is the queue that the journal would keep.
+type lane struct {
+	id      waiting.LaneID
 	waiting []waiter // first come, first served
 	next    int
-	called  int       // places so far
-	pace    gate.Pace // as of the last tick
-	untold  int       // waiting customers who have been shown no range yet
+	called  int             // places so far
+	outlook waiting.Outlook // as of the last tick
+	untold  int             // waiting customers who have been shown no range yet
 	looked  time.Duration
-	counted time.Duration // when the room was last told who is still there
 }
 
 type waiter struct {
@@ -38,6 +48,8 @@ type waiter struct {
 	told     time.Duration // when the customer was first shown a range
 	from, to time.Duration
 	known    bool
+
+	turnedAway bool // it is not for lack of patience that the customer leaves
 }
 
 // there reports whether the nodes still count a customer among those who wait.
@@ -66,7 +78,7 @@ func (r *run) openLine() {
 	if r.line != nil {
 		closed, pace, known = r.line.room.Closed(), r.line.room.Pace(), r.line.room.CoreProfile()
 	} else {
-		r.line = &line{}
+		r.line = newLine(r.s.rush)
 		r.events.add(lineTick, lineDue, 0, 0)
 	}
 	r.line.room = gate.NewRoom(r.s.flowCost())
@@ -90,21 +102,29 @@ func (r *run) openLine() {
 	}
 }
 
-func (l *line) length() int { return len(l.waiting) - l.next }
+func (l *lane) length() int { return len(l.waiting) - l.next }
+
+func (l *line) length() (n int) {
+	for i := range l.lanes {
+		n += l.lanes[i].length()
+	}
+	return n
+}
 
 // waits puts a new flow into the line if the room is closed, and reports whether it did.
 func (r *run) waits(slot int32) bool {
 	if r.line == nil {
 		return false
 	}
-	l := r.line
-	if !l.room.Closed() {
-		l.room.Entered(1)
+	if !r.line.room.Closed() {
+		r.line.room.Entered(1)
 		return false
 	}
-	if c := &r.customers[slot]; r.s.rush != nil {
-		if !waiting.MayJoin(&l.pace, l.length(), r.slack(c)) {
-			r.rush.NoPlace++
+	c := &r.customers[slot]
+	l := r.line.laneOf(c)
+	if x := r.s.rush; x != nil {
+		if pace := &l.outlook.Pace; !waiting.MayJoin(pace, l.length(), r.slack(c)) || waiting.TooLong(pace, l.length(), x.waitMax) {
+			r.rush.crowds[c.crowd].noPlace++
 			r.leave(slot, Refused)
 			return true
 		}
@@ -124,16 +144,16 @@ func (r *run) waits(slot int32) bool {
 }
 
 // tell shows a range to the customer who has ahead others in front, if there is one.
-func (l *line) tell(now time.Duration, ahead int) {
+func (l *lane) tell(now time.Duration, ahead int) {
 	w := &l.waiting[l.next+ahead]
-	if w.from, w.to, w.known = l.pace.Wait(ahead); w.known {
+	if w.from, w.to, w.known = l.outlook.Pace.Wait(ahead); w.known {
 		w.told = now
 		l.untold--
 	}
 }
 
 // look shows a range to customers who have seen none yet, if there is one now.
-func (l *line) look(now time.Duration) {
+func (l *lane) look(now time.Duration) {
 	if l.untold == 0 || now < l.looked+lineLooks {
 		return
 	}
@@ -162,14 +182,25 @@ func (r *run) move() {
 	l.room.Pass(r.now, load.Load(), l.length(), 0)
 	l.stand(r.now)
 	l.pace = l.room.Pace()
-	if r.s.rush == nil {
-		l.look(r.now)
-	}
-	places, there := l.upTo(r.now, l.room.Due())
-	if places == 0 {
+	if l.forecast != nil {
+		r.callLanes()
 		return
 	}
-	l.room.Called(there)
+	only := &l.lanes[0]
+	only.outlook.Pace = l.pace
+	if r.s.rush == nil {
+		only.look(r.now)
+	}
+	r.callFrom(only, l.room.Due())
+}
+
+// callFrom calls up to due customers of a lane who are still there, and returns their number.
+func (r *run) callFrom(l *lane, due int) int {
+	places, there := l.upTo(r.now, due)
+	if places == 0 {
+		return 0
+	}
+	r.line.room.Called(there)
 	l.called += places
 	for range places {
 		w := l.waiting[l.next]
@@ -192,6 +223,7 @@ func (r *run) move() {
 		l.waiting = append(l.waiting[:0], l.waiting[l.next:]...)
 		l.next = 0
 	}
+	return there
 }
 
 // stand tells the room who waits, and who of them is still there.
@@ -200,8 +232,16 @@ func (l *line) stand(now time.Duration) {
 		return
 	}
 	l.counted = now
-	var groups [gate.GroupsMax]gate.Group
-	n := min(l.length(), len(groups))
+	if len(l.lanes) > 1 {
+		l.forecastLanes(now)
+	} else {
+		l.room.Stand(l.lanes[0].groups(now))
+	}
+}
+
+func (l *lane) groups(now time.Duration) []gate.Group {
+	n := min(l.length(), gate.GroupsMax)
+	groups := make([]gate.Group, n)
 	for i := range n {
 		people := l.waiting[l.next+i*l.length()/n : l.next+(i+1)*l.length()/n]
 		g := &groups[i]
@@ -210,15 +250,17 @@ func (l *line) stand(now time.Duration) {
 		for i := 0; i < len(people); i += every {
 			if people[i].there(now) {
 				g.There += float64(every)
+			} else if people[i].turnedAway {
+				g.TurnedAway += float64(every)
 			}
 		}
 	}
-	l.room.Stand(groups[:n])
+	return groups
 }
 
 // upTo returns how many places to call so that due customers are called who have looked at their place lately, and how
 // many there are.
-func (l *line) upTo(now time.Duration, due int) (places, there int) {
+func (l *lane) upTo(now time.Duration, due int) (places, there int) {
 	for i := l.next; i < len(l.waiting) && there < due; i++ {
 		places++
 		if l.waiting[i].there(now) {
@@ -242,7 +284,7 @@ func (r *run) shown(w waiter) {
 	waited := r.now - w.told
 	r.result.Waits++
 	if !w.known {
-		r.line.untold--
+		r.line.laneOf(&r.customers[w.slot]).untold--
 	} else {
 		r.result.WaitsKnown++
 		if waited >= w.from && waited <= w.to {
@@ -256,9 +298,11 @@ func (r *run) overdue() {
 	if r.line == nil {
 		return
 	}
-	for _, w := range r.line.waiting[r.line.next:] {
-		if w.known && r.now-w.told > w.to && (w.leaves == 0 || w.told+w.to < w.leaves) {
-			r.shown(w)
+	for _, l := range r.line.lanes {
+		for _, w := range l.waiting[l.next:] {
+			if w.known && r.now-w.told > w.to && (w.leaves == 0 || w.told+w.to < w.leaves) {
+				r.shown(w)
+			}
 		}
 	}
 }

@@ -61,6 +61,7 @@ const (
 type customer struct {
 	id      uint64
 	stream  uint8
+	crowd   uint8
 	op      Operation
 	tries   int8
 	late    bool
@@ -71,7 +72,7 @@ type customer struct {
 	refused bool          // has met a refusal since signing in
 	came    time.Duration // when the flow began or, before that, when the customer was called
 	created time.Duration // the payment
-	place   int           // how many have joined the line before
+	place   int           // how many have joined the lane before
 }
 
 const none = -1
@@ -280,6 +281,7 @@ func (r *run) comes(stream int) {
 		op = Inquiry
 	}
 	r.customers[slot] = customer{id: number*streams + uint64(stream), stream: uint8(stream), op: op, calling: none, came: r.now, created: r.now}
+	r.customers[slot].crowd = r.drawCrowd(r.customers[slot].id)
 	r.result.Offered++
 	if op != SignIn {
 		r.ask(slot)
@@ -291,7 +293,7 @@ func (r *run) comes(stream int) {
 // ask sends a customer's next try to the node.
 func (r *run) ask(slot int32) {
 	c := &r.customers[slot]
-	if x := r.s.rush; x != nil && r.now > c.created+x.lifetime {
+	if x := r.s.rush; x != nil && r.now > c.created+x.lifetimeOf(c) {
 		r.setBack(c)
 		r.leave(slot, Refused)
 		return

@@ -16,6 +16,15 @@ type rush struct {
 	from     time.Duration // since when Settled and MedianWait count
 	step     load.Curve    // customers a second whom the step serves; nil: there is none
 	messages bool          // it is the message gateway, whose limit shows only when it is reached; otherwise passwords
+	waitMax  time.Duration // for which a customer may join the line; 0: any
+	other    crowd         // zero: there is only the sale
+}
+
+func (x *rush) lifetimeOf(c *customer) time.Duration {
+	if c.crowd == otherCrowd && x.other.lifetime > 0 {
+		return x.other.lifetime
+	}
+	return x.lifetime
 }
 
 // How long a customer waits at most for each step, as in a real bank.
@@ -26,7 +35,7 @@ type RushFigures struct {
 	Settled             float64       // percentage of what the bottleneck allows, once the rush is under way
 	ActedAgain          float64       // percentage of those let in who were refused, or whose payments expired
 	MedianWait, P95Wait time.Duration // after the click; the 95th percentile is that of the whole run
-	NoPlace, NoTurn     int           // customers who were told that they lack the time to pay: at once, and later
+	NoPlace, NoTurn     int           // customers who were told that the wait is too long: at once, and later
 	LineMax, PollsMax   int           // the most places, and the most polls in a second
 }
 
@@ -38,6 +47,7 @@ type rushCounts struct {
 	polls         int           // in the second polled
 	polled        time.Duration
 	waits, steady []time.Duration
+	crowds        [crowds]crowdCounts
 }
 
 func (x *rush) rateAt(now time.Duration) (perSecond float64) {
@@ -88,7 +98,8 @@ func (r *run) queueAtStep(slot int32) {
 }
 
 func (r *run) slack(c *customer) time.Duration {
-	return waiting.Slack(r.s.rush.lifetime, c.created+r.s.rush.lifetime-r.now)
+	lifetime := r.s.rush.lifetimeOf(c)
+	return waiting.Slack(lifetime, c.created+lifetime-r.now)
 }
 
 // poll handles a waiting page's look at its place.
@@ -97,23 +108,29 @@ func (r *run) poll(slot int32) {
 		r.rush.polled, r.rush.polls = second, 0
 	}
 	r.rush.polls++
-	c, l := &r.customers[slot], r.line
-	r.rush.PollsMax, r.rush.LineMax = max(r.rush.PollsMax, r.rush.polls), max(r.rush.LineMax, l.length())
+	c := &r.customers[slot]
+	l := r.line.laneOf(c)
+	counts := &r.rush.crowds[c.crowd]
+	r.rush.PollsMax, r.rush.LineMax = max(r.rush.PollsMax, r.rush.polls), max(r.rush.LineMax, r.line.length())
 	switch ahead, slack := c.place-l.called, r.slack(c); {
 	case ahead < 0 && slack >= 0:
+		if r.now >= r.s.rush.from {
+			counts.waits = append(counts.waits, r.now-c.created)
+		}
 		r.knocks(slot)
 	case ahead < 0:
-		r.rush.NoTurn++
+		counts.noTurn++
 		r.leave(slot, Abandoned)
-	case !waiting.MayStay(&l.pace, ahead, slack):
-		r.rush.NoTurn++
+	case !waiting.MayStay(l.outlook.BestPace(), ahead, slack):
+		counts.noTurn++
 		l.waiting[l.next+ahead].leaves = r.now
+		l.waiting[l.next+ahead].turnedAway = true
 	default:
 		if !l.waiting[l.next+ahead].known {
 			l.tell(r.now, ahead)
 		}
 		r.rng.reseed(r.seed, c.id, uint64(r.now))
-		r.events.add(r.now+min(waiting.NextPoll(&l.pace, ahead, r.rng.uniform()), slack), polls, slot, 0)
+		r.events.add(r.now+min(waiting.NextPoll(l.outlook.BestPace(), ahead, r.rng.uniform()), slack), polls, slot, 0)
 	}
 }
 
@@ -135,6 +152,10 @@ func (r *run) rushFigures() *RushFigures {
 	f.Settled = 100 * float64(len(r.rush.steady)) / possible
 	f.ActedAgain = 100 * float64(r.result.SignedRefused) / float64(max(r.result.Signed, 1))
 	f.MedianWait, f.P95Wait = percentile(r.rush.steady, 50), percentile(r.rush.waits, 95)
+	for _, c := range r.rush.crowds {
+		f.NoPlace += c.noPlace
+		f.NoTurn += c.noTurn
+	}
 	return &f
 }
 

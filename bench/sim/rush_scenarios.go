@@ -5,6 +5,7 @@ import (
 
 	"netbank/bench/load"
 	"netbank/core-adapter/simulated/congestion"
+	"netbank/internal/waiting"
 )
 
 const saleThink = 18 * time.Second
@@ -53,5 +54,14 @@ func Rushes() []Scenario {
 	million.Core.Servers, million.Scale = 10*million.Core.Servers, 10*million.Scale
 	million.Length, million.rush.lifetime, million.rush.from = 8*time.Minute, 24*time.Hour, 150*time.Second
 	million.Surges = []Surge{{From: 100 * time.Second, Until: lengthMax}}
-	return []Scenario{stated, unstated, long, passwords, messages, million}
+
+	twoSales := func(name, about string, waitMax time.Duration) Scenario {
+		s := base(name, about, 50, 200)
+		s.Length = 25 * time.Minute
+		s.rush.waitMax = waitMax
+		return s.beside(crowd{lane: waiting.LaneID{Partner: 2}, from: 8 * time.Minute, until: lengthMax, size: 1})
+	}
+	second := twoSales("rush-second-sale", "a core of 50 a second at 4 times; after 8 minutes, another partner begins an equal sale", 0)
+	limited := twoSales("rush-longest-wait", "the same with a longest wait of 5 minutes", 5*time.Minute)
+	return []Scenario{stated, unstated, long, passwords, messages, million, second, limited}
 }
