@@ -56,6 +56,8 @@ type Dev struct {
 
 	Sandbox bool `help:"Be a sandbox for partners: CNY 5.01 to 5.05 are declined, slow, refused or in doubt, and a call confirms without a browser. Turn it off for loads with random amounts. See docs/partner-guide.md." default:"true" negatable:""`
 
+	FairLine bool `help:"Share the line's turns among partners, and let better tiers go ahead. Without it, all wait in one line." default:"true" negatable:""`
+
 	CoreURL      string        `name:"core-url" help:"Start no core, because your own speaks JSON over HTTP at this URL. See docs/core-http.md."`
 	CorePin      string        `help:"For your own core with TLS: its certificate (PEM file)." type:"path"`
 	CoreCA       string        `name:"core-ca" help:"With --core-url, instead of --core-pin: the authority that signs the core's certificate (PEM file)." type:"path"`
@@ -281,6 +283,9 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	}
 	if d.NoLine {
 		args = append(args, "--no-line")
+	}
+	if d.FairLine {
+		args = append(args, "--fair-line")
 	}
 	if d.Admission != "" {
 		args = append(args, "--admission", d.Admission)
