@@ -1,6 +1,7 @@
 package people
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +33,9 @@ func TestAdmissionSaysWhyACustomerHadToActAgain(t *testing.T) {
 	f("confirmed again", "POST code", func(b *bank, o *scripted) event { return event{answer: b.lead(o, "result", "")} })
 }
 
+// firstInstant is when a customer joins the line at the start of a run, because 0 means never.
+const firstInstant = time.Nanosecond
+
 func TestCustomerStaysAtAWarningButLeavesWithoutTimeToPay(t *testing.T) {
 	b := newBank(t)
 	b.script = func(name string, o *scripted, times int) *event {
@@ -43,6 +47,35 @@ func TestCustomerStaysAtAWarningButLeavesWithoutTimeToPay(t *testing.T) {
 	o := one(t, b, Job{Kind: Flow, Habits: Habits{IgnoresWarning: true}, Trace: true}, load.Abandoned, ReasonNoTime, "RCVD", audit.Refused)
 	if len(o.Admissions) > 0 {
 		t.Errorf("the customer counts as let in: %+v", o.Admissions)
+	}
+	if want := []Wait{{Took: 10*time.Second - firstInstant}}; !slices.Equal(o.Waits, want) {
+		t.Errorf("waits %+v, want %+v", o.Waits, want)
+	}
+}
+
+func TestWaitLastsFromTheFirstWaitingPageToTheTurn(t *testing.T) {
+	b := newBank(t)
+	b.script = func(name string, _ *scripted, times int) *event {
+		return &event{waits: times <= map[string]int{"GET": 1, "GET wait": 3}[name]}
+	}
+	got := visits(t, b, 1, Job{Kind: Flow, Habits: Patient(), Trace: true}).Waits
+	if want := []Wait{{Took: 15*time.Second - firstInstant, LetIn: true, Paid: true}}; !slices.Equal(got, want) {
+		t.Errorf("waits %+v, want %+v", got, want)
+	}
+}
+
+func TestDevicesNameTheCustomersOfAJob(t *testing.T) {
+	d := demoOf(5)
+	j := Job{Devices: []KnownDevice{{Customer: 4, Cookie: "known"}, {Customer: 1}}}
+	r, err := newRoster(d, &j)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r.members[0].Username != d.Customers[4].Username || !slices.Equal(r.knownDevices(), j.Devices[:1]) {
+		t.Errorf("%+v", r.members)
+	}
+	if _, err := newRoster(demoOf(4), &j); err == nil {
+		t.Error("a device of a customer who was not seeded is accepted")
 	}
 }
 

@@ -49,6 +49,7 @@ type customer struct {
 	paused   time.Duration // time spent waiting for the bank between requests
 	unsure   bool          // a code was sent, and no answer came
 	lined    time.Duration // when the customer joined the line; 0: not in the line
+	waited   time.Duration // in the line, before lined
 	entered  time.Duration // when the customer was shown the first form; 0: not yet
 	refused  bool          // the bank has refused a request since then
 	bounced  bool          // after the click, a page has refused the payment or asked for it again
@@ -356,6 +357,7 @@ func (c *customer) wait(p *sheet) (sheet, *load.Verdict) {
 // outOfLine records the whole wait in the line, which is not part of any request's latency.
 func (c *customer) outOfLine(o load.Outcome) {
 	c.v.Span(c.index[toLine], o, c.v.Now()-c.lined)
+	c.waited += c.v.Now() - c.lined
 	c.lined = 0
 }
 
@@ -537,6 +539,9 @@ func (c *customer) tell(status string) {
 func (c *customer) leave(v load.Verdict) load.Verdict {
 	now := c.v.Now()
 	c.hangUp()
+	if c.job.Trace {
+		c.traceWait(v)
+	}
 	if c.job.Trace && c.entered > 0 {
 		c.admissions.add(c.v.N, Admission{At: c.Start.Add(c.entered), Again: c.actedAgain(v)})
 	}

@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"netbank/bench/audit"
+	"netbank/bench/demo"
 	"netbank/bench/load"
 )
 
@@ -127,6 +129,12 @@ type Job struct {
 	Terms Terms `json:"terms,omitzero"`
 	// Passkeys has one for each of Customers, if they pay by passkey on a known device.
 	Passkeys []Passkey `json:"passkeys,omitempty"`
+	// Devices, if there are any, are the job's customers instead of Customers.
+	Devices []KnownDevice `json:"devices,omitempty"`
+	// Partner creates the payments; zero: the partner of demo.json.
+	Partner demo.Partner `json:"partner,omitzero"`
+	// InAdvance creates all payments in preparation, with the bank's default lifetime. It is for a Flow with a Curve.
+	InAdvance bool `json:"inAdvance,omitempty"`
 	// Notify is where the bank sends the webhooks of the job's payments; empty: they have none.
 	Notify string `json:"notify,omitempty"`
 	// Lifetime is after how long the job's payments expire; 0: the bank's default.
@@ -149,7 +157,7 @@ type Job struct {
 	// request or flow.
 	SLO    time.Duration `json:"slo"`
 	Habits Habits        `json:"habits"`
-	// Trace records each confirmation, sign-in and admission in the Outcome.
+	// Trace records each confirmation, sign-in, wait and admission in the Outcome.
 	Trace bool `json:"trace,omitempty"`
 	// Tiers also records StepWord for each tier of customers, if the job has that step.
 	Tiers bool `json:"tiers,omitempty"`
@@ -194,6 +202,10 @@ type Outcome struct {
 	SignIns []time.Time `json:"signIns,omitempty"`
 	// Admissions are the customers of a job with Trace who were let in, likewise.
 	Admissions []Admission `json:"admissions,omitempty"`
+	// Waits has every customer of a job with Trace, likewise.
+	Waits []Wait `json:"waits,omitempty"`
+	// Devices are those of Job.Devices that have a cookie at the end.
+	Devices []KnownDevice `json:"devices,omitempty"`
 	// NextNumber is the first number that neither the run nor its preparation has used.
 	NextNumber int64 `json:"nextNumber"`
 	// UsedCustomers is the number of customers who made requests.
@@ -258,6 +270,8 @@ func (o *Outcome) Merge(p *Outcome) error {
 	o.Confirmations = append(o.Confirmations, p.Confirmations...)
 	o.SignIns = append(o.SignIns, p.SignIns...)
 	o.Admissions = append(o.Admissions, p.Admissions...)
+	o.Waits = append(o.Waits, p.Waits...)
+	o.Devices = append(o.Devices, p.Devices...)
 	o.NextNumber = max(o.NextNumber, p.NextNumber)
 	o.UsedCustomers += p.UsedCustomers
 	o.Skipped += p.Skipped
@@ -273,6 +287,8 @@ func (o *Outcome) Merge(p *Outcome) error {
 
 // Check returns an error if the job is not valid.
 func (j *Job) Check() error {
+	openFlow := j.Kind == Flow && j.AtOnce == 0
+	mayCreateInAdvance := openFlow && j.Lifetime == 0
 	switch {
 	case kinds[j.Kind] == nil:
 		return fmt.Errorf("people: a job of kind %q; there are %s", j.Kind, strings.Join(Kinds(), ", "))
@@ -294,13 +310,15 @@ func (j *Job) Check() error {
 		return fmt.Errorf("people: %s: a stock of %d payments; 0 to %d are possible", j.Name, j.Stock, StockMax)
 	case (j.Kind == Debit) != (len(j.Mandates) > 0):
 		return fmt.Errorf("people: %s: a job of kind %s with %d mandates; kind %s needs some, and no other has any", j.Name, j.Kind, len(j.Mandates), Debit)
-	case len(j.Passkeys) > 0 && len(j.Passkeys) != j.Customers.To-j.Customers.From:
+	case len(j.Passkeys) > 0 && len(j.Passkeys) != j.customers():
 		return fmt.Errorf("people: %s: %d passkeys for customers %d to %d; each needs one", j.Name, len(j.Passkeys), j.Customers.From, j.Customers.To)
+	case j.InAdvance && !mayCreateInAdvance:
+		return fmt.Errorf("people: %s: payments in advance need a job of kind %s, with a curve and without a lifetime", j.Name, Flow)
 	case j.Gateway.URL != "" && j.of() > 1:
 		return fmt.Errorf("people: %s: %d processes cannot share a message gateway; use one", j.Name, j.of())
 	case j.Elsewhere != "" && j.Kind != Status:
 		return fmt.Errorf("people: %s: a job of kind %s goes to %s; only %s can go elsewhere than to the bank", j.Name, j.Kind, j.Elsewhere, Status)
-	case j.Customers.From < 0 || j.people() && j.Customers.To-j.Customers.From < j.of():
+	case j.Customers.From < 0 || j.people() && j.customers() < j.of():
 		return fmt.Errorf("people: %s: customers %d to %d for %d processes; each needs one", j.Name, j.Customers.From, j.Customers.To, j.of())
 	}
 	if len(j.Curve) > 0 {
@@ -335,6 +353,9 @@ func (j *Job) steps() []step {
 }
 
 func (j *Job) of() int { return max(j.Of, 1) }
+
+// customers returns how many customers the job may use, in all processes.
+func (j *Job) customers() int { return cmp.Or(len(j.Devices), j.Customers.To-j.Customers.From) }
 
 // share returns how many of all things belong to this process, if they are dealt out in turn.
 func (j *Job) share(all int) int { return (all - j.Share + j.of() - 1) / j.of() }

@@ -46,7 +46,7 @@ type Prepared struct {
 	phones          *Phones // nil without Job.Gateway
 	roster          *roster
 	ready           []Checkout      // for Confirm, in the order in which this process uses them
-	stock           []Order         // the same in all processes
+	stock           []Order         // the same in all processes; with Job.InAdvance, one for each visit of this process
 	versions        []atomic.Uint32 // newest known version of each payment of the stock
 	news            sync.Mutex      // guards changes of versions
 	from            int64           // number of the run's first request
@@ -61,6 +61,7 @@ type Prepared struct {
 	confirmations notes[Confirmation]
 	signIns       notes[time.Time]
 	admissions    notes[Admission]
+	waits         notes[Wait]
 	requests      atomic.Int64 // to the customer pages
 	keptInLine    atomic.Int64 // connections of browsers that wait in the line
 	retries       atomic.Int64
@@ -74,7 +75,9 @@ type Prepared struct {
 // The run opens its connections when they are first needed, during the warm-up. A bank closes connections on which no
 // request arrives within a few seconds, so if they were opened earlier, requests would fail.
 func Prepare(ctx context.Context, d *demo.Demo, j Job) (*Prepared, error) {
-	bank, err := DoorsOf(d)
+	withPartner := *d
+	withPartner.Partner = cmp.Or(j.Partner, d.Partner)
+	bank, err := DoorsOf(&withPartner)
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +143,7 @@ func (p *Prepared) open(bank *Doors) (err error) {
 }
 
 // prepare does what the job's kind needs. The payments that it creates have numbers before those of the run, except for
-// Confirm, where they are the run's payments.
+// Confirm and Flow, where they are the run's payments.
 func (p *Prepared) prepare(ctx context.Context, bank *Doors) error {
 	j := &p.job
 	p.from = j.Number
@@ -150,7 +153,8 @@ func (p *Prepared) prepare(ctx context.Context, bank *Doors) error {
 			return err
 		}
 	}
-	if j.Kind == Flow || j.Kind == Create || j.Kind == Debit {
+	createsPayments := j.Kind == Flow || j.Kind == Create || j.Kind == Debit
+	if createsPayments && !j.InAdvance {
 		return nil
 	}
 	shop, err := p.pool(ctx, bank.Partner, createsAtOnce)
@@ -171,9 +175,9 @@ func (p *Prepared) prepare(ctx context.Context, bank *Doors) error {
 		for i := range p.versions {
 			p.versions[i].Store(1)
 		}
-	case Confirm:
+	case Confirm, Flow:
 		turns := p.turns()
-		if turns > len(p.roster.members) {
+		if j.Kind == Confirm && turns > len(p.roster.members) {
 			return fmt.Errorf("people: %s: %d confirmations for %d customers in this process; seed more customers or offer less", j.Name, turns, len(p.roster.members))
 		}
 		if p.stock, err = p.creates(ctx, shop, turns, func(i int) int64 { return j.Number + p.place(i) }); err != nil {

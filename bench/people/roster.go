@@ -12,9 +12,16 @@ import (
 // seekMax is how many customers enter looks at before it gives up finding a free one.
 const seekMax = 1000
 
+// KnownDevice is a customer with the cookie by which the bank recognises a browser that has paid before.
+type KnownDevice struct {
+	Customer int    `json:"customer"` // index into the customers of demo.json
+	Cookie   string `json:"cookie"`   // empty: the browser has none yet
+}
+
 // member is a customer of a job's roster.
 type member struct {
 	Person
+	index        int                        // among the customers of demo.json
 	device       *passkeytest.Authenticator // nil: the customer has no passkey
 	phone        string
 	cookies      cookies
@@ -42,13 +49,23 @@ func newRoster(d *demo.Demo, j *Job) (*roster, error) {
 		return nil, fmt.Errorf("people: %s: customers up to %d of %d that were seeded; seed more", j.Name, j.Customers.To, len(d.Customers))
 	}
 	// All shares have the same size, so that a flow's number never leads to another process's customer.
-	size := (j.Customers.To - j.Customers.From) / j.of()
+	size := j.customers() / j.of()
 	r := &roster{members: make([]member, size)}
 	for i := range r.members {
-		who := &d.Customers[j.Customers.From+i*j.of()+j.Share]
+		n := i*j.of() + j.Share
+		index := j.Customers.From + n
+		if len(j.Devices) > 0 {
+			index = j.Devices[n].Customer
+			r.members[i].cookies.device = j.Devices[n].Cookie
+		}
+		if index < 0 || index >= len(d.Customers) {
+			return nil, fmt.Errorf("people: %s: a device of customer %d, of %d that were seeded; seed more", j.Name, index, len(d.Customers))
+		}
+		r.members[i].index = index
+		who := &d.Customers[index]
 		r.members[i].professional, r.members[i].phone = who.Professional, who.Phone
 		if len(j.Passkeys) > 0 {
-			key := j.Passkeys[i*j.of()+j.Share]
+			key := j.Passkeys[n]
 			r.members[i].device, r.members[i].cookies.passkey = key.Device, key.Cookie
 		}
 		var err error
@@ -87,4 +104,14 @@ func (r *roster) leave(m *member, spent int64) {
 	r.lock.Lock()
 	m.busy, m.counter = false, max(m.counter, spent)
 	r.lock.Unlock()
+}
+
+// knownDevices returns the customers who have a device cookie. All visits must have ended.
+func (r *roster) knownDevices() (known []KnownDevice) {
+	for i := range r.members {
+		if m := &r.members[i]; m.cookies.device != "" {
+			known = append(known, KnownDevice{Customer: m.index, Cookie: m.cookies.device})
+		}
+	}
+	return known
 }

@@ -71,7 +71,7 @@ func (p *Prepared) outcome(r *load.Result) *Outcome {
 	o := &Outcome{
 		Name: p.job.Name, Load: r, Start: p.Start, Told: p.words.take(), Unsettled: p.unsettled.take(),
 		Confirmations: p.confirmations.take(), SignIns: p.signIns.take(), Admissions: p.admissions.take(), NextNumber: max(r.Next, p.from),
-		Retries: p.retries.Load(), Unserved: p.unserved.Load(), Prepared: p.took,
+		Retries: p.retries.Load(), Unserved: p.unserved.Load(), Prepared: p.took, Waits: p.waits.take(),
 		Waited: p.customers.Count().Waited + p.shop.Count().Waited, Requests: p.requests.Load(), Connections: p.customers.Count().Opened,
 	}
 	if p.job.Kind == Confirm && p.job.AtOnce > 0 {
@@ -85,6 +85,9 @@ func (p *Prepared) outcome(r *load.Result) *Outcome {
 	}
 	if p.roster != nil {
 		o.UsedCustomers, o.Skipped = p.roster.used, p.roster.skipped
+		if len(p.job.Devices) > 0 {
+			o.Devices = p.roster.knownDevices()
+		}
 	}
 	return o
 }
@@ -147,7 +150,9 @@ func (c *customer) shopping() load.Verdict {
 		c.who.cookies.session = "" // a browser forgets the session when its window is closed
 	}
 	var v load.Verdict
-	if c.order, v = (&client{c.Prepared, c.v}).create(c.v.N, toCreate); v.Outcome != load.Completed {
+	if c.job.InAdvance {
+		c.order = c.stock[c.turn(c.v)]
+	} else if c.order, v = (&client{c.Prepared, c.v}).create(c.v.N, toCreate); v.Outcome != load.Completed {
 		return v
 	}
 	return c.browse(c.navigate(toEntry, c.order.Link))
