@@ -101,6 +101,10 @@ type Dev struct {
 	Archive string `kong:"-"`
 	// HoldPayments is --hold-payments of the bank.
 	HoldPayments bool `kong:"-"`
+	// Hospital registers a third partner, for a new data directory: see AsHospital.
+	Hospital bool `kong:"-"`
+	// IdlePartners is how many more partners are registered, which never call.
+	IdlePartners int `kong:"-"`
 
 	RecommendedWebhooks bool `help:"Give the demo partner a secret, only its signature, and only final states." hidden:""`
 
@@ -227,6 +231,9 @@ func (d *Dev) Prepare() error {
 		if err := makeCorePKI(d.path(corePKIDir)); err != nil {
 			return err
 		}
+	}
+	if d.Hospital {
+		return makePKI(d.path("pki"), leaf{"demo hospital", hospitalCert, hospitalKey, nil})
 	}
 	return makePKI(d.path("pki"))
 }
@@ -479,17 +486,23 @@ func (d *Dev) seedCustomers(ctx context.Context, there int) error {
 }
 
 // partners returns the lines that register the shop and a second partner for your own programs, whose webhooks must not
-// delay those of the shop.
+// delay those of the shop. The hospital and the idle partners follow.
 func (d *Dev) partners() (string, error) {
 	site := "http://" + d.ShopAddr
 	lines := new(strings.Builder)
-	for id, p := range []struct {
+	type partner struct {
 		name, cert, secret string
 		notify             []string
-	}{
+	}
+	active := []partner{
 		{shop.Name, shopCertFile, "", []string{site + "/webhook"}},
 		{"Demo partner", programCert, d.webhookSecret, d.notificationURIs()},
-	} {
+	}
+	if d.Hospital {
+		active = append(active, partner{"Demo hospital", hospitalCert, "", d.notificationURIs()})
+	}
+	var records []ops.Partner
+	for id, p := range active {
 		sum, err := fingerprint(d.path("pki", p.cert))
 		if err != nil {
 			return "", err
@@ -502,6 +515,16 @@ func (d *Dev) partners() (string, error) {
 		if d.RecommendedWebhooks && p.cert == programCert {
 			record.WebhookEvents, record.WebhookSignatures = "final", "symmetric"
 		}
+		records = append(records, record)
+	}
+	for range d.IdlePartners {
+		idle := records[0]
+		idle.ID = uint32(len(records) + 1)
+		idle.Name = fmt.Sprint("Idle partner ", idle.ID)
+		idle.Fingerprints = []string{fmt.Sprintf("%064x", idle.ID)} // of no certificate
+		records = append(records, idle)
+	}
+	for _, record := range records {
 		if err := json.NewEncoder(lines).Encode(record); err != nil {
 			return "", fmt.Errorf("lab: %w", err)
 		}

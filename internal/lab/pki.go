@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"netbank/bench/demo"
 	"netbank/internal/pki"
 )
 
@@ -21,6 +22,8 @@ const (
 	shopKeyFile    = "shop-key.pem"
 	programCert    = "partner.pem"
 	programKey     = "partner-key.pem"
+	hospitalCert   = "hospital.pem"
+	hospitalKey    = "hospital-key.pem"
 )
 
 // With --core postgres, the directory corePKIDir has caFile, the server's files and these.
@@ -36,6 +39,13 @@ func (d *Dev) ServerFiles() (cert, key, ca string) {
 	return d.path("pki", serverCertFile), d.path("pki", serverKeyFile), d.path("pki", caFile)
 }
 
+// AsHospital returns the partner of a demo.json with the certificate of Dev.Hospital.
+func AsHospital(p demo.Partner) demo.Partner {
+	p.Cert = "pki/" + hospitalCert
+	p.Key = "pki/" + hospitalKey
+	return p
+}
+
 // demoYears is how long the demo's certificates are valid.
 const demoYears = 5
 
@@ -45,9 +55,10 @@ type leaf struct {
 	hosts           []string // none: it is a client's
 }
 
-// makePKI creates the certificates of the partner API, and one for each demo partner: the shop, and your own programs.
-func makePKI(dir string) error {
-	return makeAuthority(dir, "netbank demo authority", serverLeaf(), leaf{"demo shop", shopCertFile, shopKeyFile, nil}, leaf{"demo partner", programCert, programKey, nil})
+// makePKI creates the certificates of the partner API, and one for each demo partner: the shop, your own programs, and any more.
+func makePKI(dir string, more ...leaf) error {
+	leaves := []leaf{serverLeaf(), {"demo shop", shopCertFile, shopKeyFile, nil}, {"demo partner", programCert, programKey, nil}}
+	return makeAuthority(dir, "netbank demo authority", append(leaves, more...)...)
 }
 
 // makeCorePKI creates the certificates of the core and of the bank as its client. They have an authority of their own, so
