@@ -11,6 +11,7 @@ import (
 	"netbank/bench/generator"
 	"netbank/bench/load"
 	"netbank/bench/people"
+	"netbank/internal/lab"
 )
 
 const (
@@ -35,8 +36,16 @@ type crowd struct {
 
 	lock              sync.Mutex
 	redirects, debits float64 // a second
+	patients          float64 // a second
+	compared          comparison
 	told              []audit.Told
 	err               error
+}
+
+// comparison has the waits of the hospital's customers, and of the shop's who came in the same waves.
+type comparison struct {
+	hospital, shop []people.Wait
+	running        int // jobs whose waits are still missing
 }
 
 func startCrowd(ctx context.Context, d *demo.Demo, mandates []string) *crowd {
@@ -55,6 +64,19 @@ func (c *crowd) send(redirects, debits float64) {
 	c.redirects, c.debits = redirects, debits
 }
 
+// sendPatients sets how many customers a second come from the hospital.
+func (c *crowd) sendPatients(rate float64) {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	c.patients = rate
+}
+
+func (c *crowd) waits() comparison {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	return c.compared
+}
+
 // come starts waves until coming ends. Their customers stay until ctx ends.
 func (c *crowd) come(ctx, coming context.Context) {
 	habits := people.Patient()
@@ -71,6 +93,11 @@ func (c *crowd) come(ctx, coming context.Context) {
 			j.Customers = people.Range{From: next, To: next + max(int(arrivals), 1)}
 			next = j.Customers.To
 		}
+		if j.Trace {
+			c.lock.Lock()
+			c.compared.running++
+			c.lock.Unlock()
+		}
 		c.running.Go(func() { c.run(ctx, j) })
 	}
 	tick := time.NewTicker(wave)
@@ -83,9 +110,13 @@ func (c *crowd) come(ctx, coming context.Context) {
 		}
 		c.lock.Lock()
 		redirects, debits := c.redirects, c.debits
+		patients := c.patients
 		c.lock.Unlock()
 		if redirects > 0 {
-			start(people.Job{Kind: people.Flow, Habits: habits}, redirects)
+			start(people.Job{Kind: people.Flow, Habits: habits, Trace: patients > 0}, redirects)
+		}
+		if patients > 0 {
+			start(people.Job{Kind: people.Flow, Habits: habits, Trace: true, Partner: lab.AsHospital(c.demo.Partner)}, patients)
 		}
 		if debits > 0 {
 			start(people.Job{Kind: people.Debit, Habits: people.Habits{Tries: habits.Tries, Heeds: true}, Mandates: c.mandates}, debits)
@@ -97,8 +128,16 @@ func (c *crowd) run(ctx context.Context, j people.Job) {
 	outcomes, err := generator.Local{}.Run(ctx, c.demo, []people.Job{j}, func() {})
 	c.lock.Lock()
 	defer c.lock.Unlock()
+	if j.Trace {
+		c.compared.running--
+	}
 	if err == nil {
 		c.told = append(c.told, outcomes[0].Told...)
+		waits := &c.compared.shop
+		if j.Partner != (demo.Partner{}) {
+			waits = &c.compared.hospital
+		}
+		*waits = append(*waits, outcomes[0].Waits...)
 	} else if ctx.Err() == nil {
 		c.err = cmp.Or(c.err, err)
 	}

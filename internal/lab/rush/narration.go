@@ -19,6 +19,9 @@ import (
 type bank interface {
 	// send sets how many customers a second come to the bank's pages, and how many pay by mandate.
 	send(redirects, debits float64)
+	// sendPatients sets how many customers a second come from the hospital.
+	sendPatients(rate float64)
+	waits() comparison
 	look(ctx context.Context) (reading, error)
 	// netbank runs an operator's command, and returns its output.
 	netbank(ctx context.Context, words ...string) (string, error)

@@ -12,6 +12,7 @@ import (
 
 	"netbank/bench/audit"
 	"netbank/bench/flow"
+	"netbank/bench/people"
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
 	"netbank/frontend/report"
@@ -21,14 +22,21 @@ import (
 
 // model is a bank whose line grows while more customers come than its workers can sign in.
 type model struct {
-	redirects, debits, line float64
-	workers                 int
-	notice                  flow.Notice
-	findings                int
-	silent, ignoresNotices  bool
+	redirects, debits, line       float64
+	workers                       int
+	notice                        flow.Notice
+	findings                      int
+	silent, ignoresNotices        bool
+	patients                      float64
+	compared                      comparison
+	singleLine, turnsPatientsAway bool
 }
 
 func (m *model) send(redirects, debits float64) { m.redirects, m.debits = redirects, debits }
+
+func (m *model) sendPatients(rate float64) { m.patients = rate }
+
+func (m *model) waits() comparison { return m.compared }
 
 func (m *model) look(context.Context) (reading, error) {
 	if m.silent {
@@ -42,6 +50,15 @@ func (m *model) look(context.Context) (reading, error) {
 	m.line = max(m.line+(m.redirects-most)*lookEvery.Seconds(), 0)
 	if r.line, r.settled = int(m.line), r.offered; r.line > 0 {
 		r.level, r.verdict.Headline, r.settled, r.bottleneck = verdict.Degraded, "Some wait", most+m.debits, ops.Limit{What: "sign-in", Text: "the pool is full"}
+	}
+	if m.patients > 0 {
+		shopper := people.Wait{Took: time.Duration(m.line/most) * time.Second, Paid: true}
+		patient := people.Wait{Took: time.Second, Paid: !m.turnsPatientsAway}
+		if m.singleLine {
+			patient = shopper
+		}
+		m.compared.shop = append(m.compared.shop, shopper, shopper)
+		m.compared.hospital = append(m.compared.hospital, patient)
 	}
 	return r, nil
 }
@@ -97,6 +114,7 @@ func TestTheTourQuotesTheBankAtEachStep(t *testing.T) {
 	rest := r.text
 	for _, want := range []string{
 		"“All is well.”", "A line has formed", "“Some wait.”", "the pool is full", `$ netbank scale out --to 6 --for 1h --reason "a sale"`, "the command's output", "nobody waits",
+		"20 patients, 20 paid", "in line was 1.0 s", "40 customers who came at the same time was 19.0 s", "does not stop the others",
 		"$ netbank scale in", "PARTIAL, and grants 37", "3 workers serve already", "no line and no refusal", "901 payments offered, 899 settled", "2345 debited",
 		"2350 payments created", "2 failed, 3 still open", "Simulated:",
 	} {
@@ -112,8 +130,14 @@ func TestTheTourSaysWhatDidNotCome(t *testing.T) {
 	if !slices.Equal(r.missed, []string{"workers ahead of the sale", "a sale without a queue"}) || strings.Contains(r.text, "no line and no refusal") || !strings.Contains(r.text, "customers waited in line") {
 		t.Errorf("a bank that ignores notices: %+v", r)
 	}
+	for _, unfair := range []model{{singleLine: true}, {turnsPatientsAway: true}} {
+		r = tourOf(t, unfair, time.Hour)
+		if !slices.Equal(r.missed, []string{"the hospital's short wait"}) || strings.Contains(r.text, "does not stop the others") {
+			t.Errorf("a sale that stops the hospital: %+v", r)
+		}
+	}
 	r = tourOf(t, model{silent: true}, time.Hour)
-	if r.err != nil || len(r.missed) != 7 || strings.Contains(r.text, "A line has formed") || !strings.Contains(r.text, "Not as expected in this run: calm; a line;") {
+	if r.err != nil || len(r.missed) != 8 || strings.Contains(r.text, "A line has formed") || !strings.Contains(r.text, "Not as expected in this run: calm; a line;") {
 		t.Errorf("a silent bank: %+v", r)
 	}
 	if r = tourOf(t, model{findings: 1}, time.Hour); r.err == nil || strings.Contains(r.text, "no findings") {

@@ -3,17 +3,20 @@ package rush
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"netbank/bench/flow"
+	"netbank/bench/people"
 	"netbank/cluster/verdict"
 )
 
 // The crowd, in customers a second, and the bank that meets it. The rates are small enough for two processors.
 const (
 	calmRate, lineRate, peakRate = 2, 10 * calmRate, 20 * calmRate
+	hospitalRate                 = 1
 	workerSignIns                = 12
 	emergencyWorkers             = 6
 	// mandateShare is the part of the announced sale that is paid by mandate.
@@ -60,8 +63,12 @@ func (t *tour) line(ctx context.Context) {
 func (t *tour) bottleneck(ctx context.Context) {
 	t.step("3. What is the bottleneck?")
 	t.say("The crowd grows to %d times, %d a second. More workers would not help a slow core, so the operator asks first.", peakRate/calmRate, peakRate)
+	t.say("Meanwhile another partner, a hospital, sends %d patient a second to pay a bill.", hospitalRate)
 	t.bank.send(peakRate, 0)
-	t.hold(ctx, readFor/2)
+	t.bank.sendPatients(hospitalRate)
+	t.hold(ctx, readFor-2*wave)
+	t.bank.sendPatients(0)
+	t.hold(ctx, 2*wave) // so that the last patients do not owe their turns to the scale-out
 	if t.await(ctx, "sign-in as the bottleneck", stepLimit, func(r reading) bool { return r.bottleneck.What == "sign-in" }) {
 		t.quote()
 		t.say("It names the bottleneck: “%s. %s”", t.last.bottleneck.Text, t.last.bottleneck.Advice())
@@ -87,10 +94,46 @@ func (t *tour) ebb(ctx context.Context) {
 	t.step("5. The sale ends")
 	t.bank.send(calmRate, 0)
 	t.hold(ctx, readFor/2)
+	t.compareWaits(ctx)
 	t.operate(ctx, "scale", "in", "--reason", "the sale is over", "--wait", stepLimit.String(), "--yes")
 	if t.await(ctx, "calm after the sale", stepLimit, isCalm) {
 		t.quote()
 	}
+}
+
+// compareWaits says how the hospital's customers fared during the sale.
+func (t *tour) compareWaits(ctx context.Context) {
+	allLeft := func(reading) bool { return t.bank.waits().running == 0 }
+	if !t.await(ctx, "the sale's last customers", stepLimit, allLeft) {
+		return
+	}
+	waits := t.bank.waits()
+	paid, hospital := summarize(waits.hospital)
+	_, shop := summarize(waits.shop)
+	t.say("Of the hospital's %d patients, %d paid. Their median wait in line was %.1f s. That of the shop's %d customers who came at the same time was %.1f s.",
+		len(waits.hospital), paid, hospital.Seconds(), len(waits.shop), shop.Seconds())
+	allPaid := paid > 0 && paid == len(waits.hospital)
+	if !allPaid || hospital > shop/2 {
+		t.miss("the hospital's short wait", "all patients should have paid, after a much shorter wait than the shop's customers.")
+		return
+	}
+	t.say("Partners share the line's turns, so one partner's sale does not stop the others.")
+}
+
+// summarize returns how many customers paid, and the median wait of all.
+func summarize(waits []people.Wait) (paid int, median time.Duration) {
+	if len(waits) == 0 {
+		return 0, 0
+	}
+	var took []time.Duration
+	for _, w := range waits {
+		took = append(took, w.Took)
+		if w.Paid {
+			paid++
+		}
+	}
+	slices.Sort(took)
+	return paid, took[len(took)/2]
 }
 
 func (t *tour) campaign(ctx context.Context) {
@@ -157,7 +200,7 @@ func (t *tour) account(ctx context.Context) error {
 	if !found.OK() {
 		return fmt.Errorf("the bank's records disagree: %v", found)
 	}
-	t.say("%d statements to customers and the shop were compared with the bank's journal and the core's ledger: %d payments settled, %d debited, %d unresolved, no findings.", found.Told, found.Settled, found.Debited, found.Unresolved)
+	t.say("%d statements to customers and partners were compared with the bank's journal and the core's ledger: %d payments settled, %d debited, %d unresolved, no findings.", found.Told, found.Settled, found.Debited, found.Unresolved)
 	r, err := t.bank.report(ctx)
 	if err != nil {
 		return fmt.Errorf("the monthly report: %w", err)
@@ -170,7 +213,7 @@ func (t *tour) account(ctx context.Context) error {
 	}
 	t.step("What was real")
 	t.say("Real: the nodes, their replicated journal, the pages, the line, the partner API, the commands, and every figure above.")
-	t.say("Simulated: the core (%d payments a second), the shop, and the customers, who type %.0f times as fast as people and share %d mandates. "+
+	t.say("Simulated: the core (%d payments a second), the partners, and the customers, who type %.0f times as fast as people and share %d mandates. "+
 		"Workers are processes on this machine, with cheap password hashes and a limit of %d sign-ins a second in place of a machine's. They start %v before a campaign, not ten minutes.",
 		coreCapacity, 1/pace, linked, workerSignIns, campaignLead)
 	return nil
