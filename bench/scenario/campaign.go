@@ -319,5 +319,9 @@ func (b *bench) compareSales(announced, unannounced *sale) {
 // tell adds a headline, and prints it.
 func (b *bench) tell(h report.Headline) {
 	b.headline(h)
-	b.Say("  %s: %.4g %s (%s: %.4g). %s", h.Name, h.Value, h.Unit, h.Against, h.Baseline, h.Text)
+	baseline := ""
+	if h.Against != "" {
+		baseline = fmt.Sprintf(" (%s: %.4g)", h.Against, h.Baseline)
+	}
+	b.Say("  %s: %.4g %s%s. %s", h.Name, h.Value, h.Unit, baseline, h.Text)
 }

@@ -91,7 +91,7 @@ const codeLife = 61 * time.Second
 // crowd gives a job customers that no earlier job has used, unless it has some. When all have been used, it waits until their codes are
 // valid again and starts over.
 func (b *bench) crowd(ctx context.Context, j *people.Job) error {
-	if !people.ByCustomers(j.Kind) || j.Customers.To > 0 {
+	if !people.ByCustomers(j.Kind) || j.Customers.To > 0 || len(j.Devices) > 0 {
 		return nil
 	}
 	span := (j.WarmUp + j.Measure + j.CoolDown).Seconds()

@@ -31,7 +31,10 @@ type Scenario struct {
 
 // Scenarios returns all scenarios in the recommended reading order.
 func Scenarios() []*Scenario {
-	return []*Scenario{singleScenario(), throughputConfirm(), oneTouch(), throughputExpress(), wholeDay(), statusFlood(), signInStorm(), busyMachine(), overload(), coreWeather(), singlesDay2010(), waitingRoom(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(), campaign(), generatorScenario()}
+	return []*Scenario{
+		singleScenario(), throughputConfirm(), oneTouch(), throughputExpress(), wholeDay(), statusFlood(), signInStorm(), busyMachine(), overload(), coreWeather(),
+		singlesDay2010(), waitingRoom(), fairLine(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(), campaign(), generatorScenario(),
+	}
 }
 
 // Find returns the scenario with a name.
@@ -77,6 +80,8 @@ type Bank struct {
 	Pinned        bool     // a cluster whose one coordinator has a processor to itself; an added worker runs on another
 	Hello         bool     // provide Target.Hello and Target.HelloTLS even for a bank with several nodes
 	Tiers         bool     // a fifth of the customers have the professional edition; otherwise all have the mass edition
+	OtherPartner  bool     // provide Target.OtherPartner, at a bank of one process
+	IdlePartners  int      // registered partners that never call, at a bank of one process
 	Proxy         Proxy    // instead of Front
 	HistoryRows   int      // the core is PostgreSQL, and reads so many rows for each debit; 0: it is simulated
 	// The payments per second that an operator states for the core and, for a cluster, --scale-auto and --campaign-lead

@@ -17,6 +17,8 @@ import (
 // Target is the system under load.
 type Target struct {
 	Demo *demo.Demo // the bank's addresses, the partner's certificate, the customers
+	// OtherPartner is a second partner for jobs.
+	OtherPartner demo.Partner
 	// Hello and HelloTLS are the addresses of the hello world server: without TLS, and with the TLS settings of the
 	// partner API.
 	Hello, HelloTLS string

@@ -262,17 +262,9 @@ func (b *bench) waitsAsTold(ctx context.Context) error {
 // countWaits reads from the bank's metrics how many customers waited as long as they were told, since the previous
 // call, and reports whether anybody was told.
 func (b *bench) countWaits(ctx context.Context, part, text string, before *[3]float64) (told bool, err error) {
-	families, err := b.target.metrics(context.WithoutCancel(ctx))
+	now, err := b.target.announcedWaits(context.WithoutCancel(ctx))
 	if err != nil {
 		return false, err
-	}
-	now := [3]float64{}
-	for _, m := range families["netbank_line_waits_total"].GetMetric() {
-		for i, shown := range [...]string{"inside", "earlier", "later"} {
-			if len(m.GetLabel()) == 1 && m.GetLabel()[0].GetValue() == shown {
-				now[i] = m.GetCounter().GetValue()
-			}
-		}
 	}
 	inside, earlier, later := now[0]-before[0], now[1]-before[1], now[2]-before[2]
 	*before = now
@@ -285,4 +277,17 @@ func (b *bench) countWaits(ctx context.Context, part, text string, before *[3]fl
 		Text: fmt.Sprintf("Of %.0f customers who waited %s, %.0f came in within the range of time that the page had shown them first, %.0f earlier and %.0f later.", all, text, inside, earlier, later),
 	})
 	return true, nil
+}
+
+// announcedWaits returns how many customers came in within the range of time that they were shown first, earlier, and later.
+func (t *Target) announcedWaits(ctx context.Context) (counts [3]float64, _ error) {
+	families, err := t.metrics(ctx)
+	for _, m := range families["netbank_line_waits_total"].GetMetric() {
+		for i, shown := range [...]string{"inside", "earlier", "later"} {
+			if len(m.GetLabel()) == 1 && m.GetLabel()[0].GetValue() == shown {
+				counts[i] = m.GetCounter().GetValue()
+			}
+		}
+	}
+	return counts, err
 }

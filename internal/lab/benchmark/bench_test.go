@@ -108,6 +108,26 @@ func TestFailoverAndRollingMeasureARealCluster(t *testing.T) {
 	f(6, "rolling", "--seconds", "7") // restarts must end before the load does, also on a machine that is much too busy
 }
 
+// Five banks are audited, and both kinds of line get the same customers. How long anybody waits is not looked at.
+func TestFairLineMeasuresEachSaleAtItsOwnBank(t *testing.T) {
+	r := measured(t, "fair-line", "--short")
+	for _, group := range []string{"sale", "small-partner", "better-tier"} {
+		fair := r.Phase("fair-" + group)
+		single := r.Phase("single-" + group)
+		if fair == nil || single == nil || fair.Offered == 0 || fair.Offered != single.Offered {
+			t.Errorf("%s: %+v beside %+v", group, fair, single)
+		}
+	}
+	if len(r.Headlines) != 11 || len(r.Audits) != 5 {
+		t.Errorf("headlines %+v, audits %+v", r.Headlines, r.Audits)
+	}
+	for _, a := range r.Audits {
+		if a.Report.Payments == 0 || a.Report.Debited != a.Report.Settled || a.Report.FindingsCount != 0 {
+			t.Errorf("%s: audit %+v", a.Of, a.Report)
+		}
+	}
+}
+
 // A notice is granted, its workers are taken back, and both banks are audited. How soon anything happens is not looked at.
 func TestCampaignMeasuresAnAnnouncedSaleAndAnUnannouncedOne(t *testing.T) {
 	onlyInLongRuns(t)

@@ -143,6 +143,9 @@ func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, e
 	if t.Demo, err = demo.Load(dir); err != nil {
 		return nil, err
 	}
+	if b.OtherPartner {
+		t.OtherPartner = lab.AsHospital(t.Demo.Partner)
+	}
 	if _, err := lab.Netbank(); err == nil {
 		t.ImportMandates = d.ImportMandates
 	}
@@ -184,6 +187,7 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 		Balancer: cmp.Or(b.Balancer, "own"), WorkersFirst: b.WorkersFirst, WorkerSignIns: b.WorkerSignIns, TOTPMax: lab.TOTPMaxForLoads, Tiers: b.Tiers,
 		ScaleAuto: b.ScaleAuto, CampaignLead: b.CampaignLead, NoCache: b.NoCache, RecommendedWebhooks: b.RecommendedWebhooks,
 		Core: "simulated", CoreSeatsAuto: b.CoreSeats == 0, CustomerTLS: b.CustomerTLS, FairLine: !b.SingleLine,
+		Hospital: b.OtherPartner, IdlePartners: b.IdlePartners,
 	}
 	if lab.MeasuresInitSettings() {
 		d.UseInitSettings()
