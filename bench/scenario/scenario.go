@@ -32,8 +32,9 @@ type Scenario struct {
 // Scenarios returns all scenarios in the recommended reading order.
 func Scenarios() []*Scenario {
 	return []*Scenario{
-		singleScenario(), throughputConfirm(), oneTouch(), throughputExpress(), wholeDay(), statusFlood(), signInStorm(), busyMachine(), overload(), coreWeather(),
-		singlesDay2010(), waitingRoom(), fairLine(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(), campaign(), generatorScenario(),
+		singleScenario(), throughputConfirm(), oneTouch(), throughputExpress(), wholeDay(), statusFlood(), signInStorm(), busyMachine(), overload(),
+		coreWeather(), singlesDay2010(), waitingRoom(), fairLine(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(), campaign(),
+		generatorScenario(),
 	}
 }
 

@@ -200,7 +200,8 @@ func (t *tour) account(ctx context.Context) error {
 	if !found.OK() {
 		return fmt.Errorf("the bank's records disagree: %v", found)
 	}
-	t.say("%d statements to customers and partners were compared with the bank's journal and the core's ledger: %d payments settled, %d debited, %d unresolved, no findings.", found.Told, found.Settled, found.Debited, found.Unresolved)
+	t.say("%d statements to customers and partners were compared with the bank's journal and the core's ledger: "+
+		"%d payments settled, %d debited, %d unresolved, no findings.", found.Told, found.Settled, found.Debited, found.Unresolved)
 	r, err := t.bank.report(ctx)
 	if err != nil {
 		return fmt.Errorf("the monthly report: %w", err)
