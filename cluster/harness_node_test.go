@@ -135,6 +135,11 @@ func (r *testNode) restartAfter(d time.Duration) {
 // create creates a payment.
 func (r *testNode) create() Confirmation {
 	r.t.Helper()
+	return r.createFor(1)
+}
+
+func (r *testNode) createFor(partner journal.PartnerID) Confirmation {
+	r.t.Helper()
 	r.made++
 	customer := uint64(r.made-1)%riggedCustomers + 1
 	var id journal.PaymentID
@@ -145,7 +150,7 @@ func (r *testNode) create() Confirmation {
 	lasts := cmp.Or(r.lasts, 15*time.Minute)
 	r.lasts = 0
 	r.put(&journal.Command{Body: &command.Command_CreatePayment{CreatePayment: &command.CreatePayment{
-		PaymentId: id[:], Partner: 1, IdempotencyKey: key, RequestHash: key, AmountMinor: 1990, Currency: "CNY",
+		PaymentId: id[:], Partner: uint32(partner), IdempotencyKey: key, RequestHash: key, AmountMinor: 1990, Currency: "CNY",
 		CreditorAccount: "6222999999990001", CreditorName: "Shop", EndToEndId: "order-1",
 		RedirectUri: "https://shop.example/back", NotificationUri: "https://shop.example/told",
 		ExpiresMs: time.Now().Add(lasts).UnixMilli(),

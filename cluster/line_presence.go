@@ -283,7 +283,8 @@ func (l *leader) countPresence(watermark journal.Millis) {
 	l.n.log.View(func(m *journal.Machine) {
 		for id, reports := range complete {
 			lane := m.LanePlaces(id)
-			lc.presence[id] = mergeReports(now, lane.Watermark(), reports, reportsOf(id, lost))
+			front := max(lane.Watermark(), lane.WatermarkFor(1)-2) // a quiet lane's watermark may lie long before its first place
+			lc.presence[id] = mergeReports(now, front, reports, reportsOf(id, lost))
 			lc.groups[id] = lc.presence[id].groups(lane, now)
 		}
 	})

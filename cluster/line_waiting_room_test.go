@@ -19,10 +19,13 @@ import (
 
 // withLine is withWorkers with a waiting line, a core that is known to be fast, and nodes that can check two passwords a
 // second each.
-func withLine(t *testing.T, f func(t *testing.T, r *testCluster)) {
+func withLine(t *testing.T, f func(t *testing.T, r *testCluster), options ...func(*testNode)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newTestCluster(t, func(r *testNode) {
 			r.cfg.Line, r.cfg.SignIns = true, func() float64 { return 2 }
+			for _, option := range options {
+				option(r)
+			}
 		})
 		defer r.close()
 		r.addWorkers()

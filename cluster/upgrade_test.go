@@ -232,11 +232,12 @@ func TestUpgrade_ANewLeaderWaitsForItsWorkersButNotForever(t *testing.T) {
 	})
 }
 
-// Such a worker would answer the sign-out of a replaced session without stopping its queued payment.
+// Such a worker would answer the sign-out of a replaced session without stopping its queued payment. One that knows no
+// lanes keeps them off in the same way.
 func TestUpgrade_AnOldWorkerKeepsConfirmationsBoundToTheNewestSession(t *testing.T) {
 	withNode(t, func(t *testing.T, r *testNode) {
 		r.boot()
-		for i, version := range []uint32{journal.VersionArchive, journal.VersionNewest} {
+		for i, version := range []uint32{journal.VersionArchive, journal.VersionLanes - 1, journal.VersionNewest} {
 			near, far := net.Pipe()
 			go func() { _ = r.node.Serve(far, 50) }()
 			link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: uint64(i + 1), Role: stream.Worker, Journal: version}, new(stream.Traffic))

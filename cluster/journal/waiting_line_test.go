@@ -235,7 +235,7 @@ func TestEverythingIsBounded_PlaceInTheLineNeedsEightBytes(t *testing.T) {
 	for _, id := range ids {
 		b.must(Done, &command.Arrive{PaymentId: id[:]})
 	}
-	// Measure what a place costs besides its field in the payment: the counts of the minutes.
+	// Measure what a place costs besides its field in the payment: its entry in the placeSet.
 	if grown := int64(heapInUse()) - int64(before); grown > 4*people {
 		t.Errorf("%d customers in the line need %d bytes besides the places in their payments", people, grown)
 	}
@@ -280,7 +280,7 @@ func BenchmarkLine(b *testing.B) {
 		b.Run(fmt.Sprintf("next/%d", people), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				bank.m.WatermarkFor(100)
+				bank.m.LanePlaces(LineLane{}).WatermarkFor(100)
 			}
 		})
 	}

@@ -213,7 +213,11 @@ func (n *faultyNode) Leading() bool { return !n.follows && n.Node.Leading() }
 // core it would call everybody at once.
 func (n *faultyNode) Line() cluster.Line {
 	l := n.journalLine()
-	return cluster.Line{Closed: l.Closed || n.line.Closed, Watermark: l.Watermark, Waiting: l.Waiting, Pace: n.line.Pace, Passkeys: n.line.Passkeys}
+	line := n.line
+	line.Closed = line.Closed || l.Closed
+	line.Watermark = l.Watermark
+	line.Waiting = l.Waiting
+	return line
 }
 
 func (n *faultyNode) journalLine() (l journal.Line) {

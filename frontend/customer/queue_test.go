@@ -88,7 +88,7 @@ func TestQueue_APausedPageSaysThatThePaymentGoesAhead(t *testing.T) {
 		_, _, p, _ := h.queues(v)
 		p = v.pause(p)
 		p.want(t, 200, h.says("queued-paused"))
-		p.wantControls(t, h.says("resume"), h.says("cancel-payment"))
+		p.wantControls(t, h.says("resume"), h.says("cancel-payment"), h.says("freeze-link"), h.says("mandates-revoke-now"))
 		h.freeSeat()
 		v.open(p.linkTo(t, h.says("resume"))).want(t, 200, h.says("settled-title"))
 	})
@@ -99,7 +99,7 @@ func TestQueue_PageTellsTheWaitAtAnyNodeAndThenTheOutcome(t *testing.T) {
 		began := time.Now()
 		_, _, p, _ := h.queues(v)
 		p.want(t, 200, h.says("queued-text"), h.says("queued-wait", "Wait", "4\u00a0s"))
-		p.wantControls(t, h.says("pause"), h.says("cancel-payment"))
+		p.wantControls(t, h.says("pause"), h.says("cancel-payment"), h.says("freeze-link"), h.says("mandates-revoke-now"))
 		if took := time.Since(began); took != QueueAfter || h.bank.confirms[0].Wait != time.Minute || h.pages.Queued() != 1 {
 			t.Fatalf("the page came after %v; the confirmation waits for %v; %d are queued", took, h.bank.confirms[0].Wait, h.pages.Queued())
 		}

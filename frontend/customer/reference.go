@@ -53,6 +53,7 @@ var shownPages = strings.Fields(`/
 	reset-factor/ /alert-reset-factor-wrong /alert-reset-factor-old /alert-reset-soon /alert-reset-unsent /alert-reset-call
 	/alert-message-unsent
 	line/line-paused queued/queued-paused
+	line-full/-
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

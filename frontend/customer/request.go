@@ -43,7 +43,6 @@ type request struct {
 	called        bool             // its turn has come
 	signedIn      bool             // the payment's first page has found a session
 	turnedAway    string           // the page that says why it gets no turn: pageLineLate or pageLineFull; empty if it gets one
-	waitMax       time.Duration    // the longest wait that newcomers were allowed when it came
 	byPasskey     bool             // the customer comes by passkey, or may, so that no password has to be checked
 	refused       string           // why the request was refused, as a code; empty if it was not
 	unsure        bool             // a confirmation may have been submitted, and it is not known whether it was recorded

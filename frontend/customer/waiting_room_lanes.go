@@ -20,7 +20,6 @@ const (
 
 // chooseLane sets the lane that a newcomer asks for, or turns the newcomer away.
 func (c *Pages) chooseLane(q *request, line *cluster.Line) {
-	q.waitMax = line.WaitMax
 	q.lane = journal.LineLane{Partner: q.payment.Partner, Preferred: true}
 	if line.Lanes != nil && c.refusalToJoin(q, line) == "" && c.claimPreference(q, line.Lanes.CommonTier) {
 		return

@@ -102,7 +102,6 @@ func (c *Pages) turnAway(q *request) {
 	if late {
 		t.sentences = []string{c.expiresText(q)}
 	} else {
-		t.args = []string{"Wait", c.durationText(q, q.waitMax)}
 		t.also = &web.Link{Href: q.step(""), Text: c.text(q, "line-full-again")}
 	}
 	if back := c.back(q); back != "" {

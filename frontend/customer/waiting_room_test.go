@@ -522,10 +522,10 @@ func TestLine_APausedPageSaysUntilWhenTheTurnIsKept(t *testing.T) {
 		last := h.bank.Now().Time().Add(14 * time.Minute).In(h.pages.Location)
 		_, link := h.pay()
 		p := v.open(link)
-		p.wantControls(t, h.says("pause"), h.says("cancel-payment"))
+		p.wantControls(t, h.says("pause"), h.says("cancel-payment"), h.says("freeze-link"), h.says("mandates-revoke-now"))
 		p.want(t, 200, " autofocus>"+h.says("pause")) // nobody has the time to look for the link
 		p = v.pause(p)
-		p.wantControls(t, h.says("resume"), h.says("cancel-payment"))
+		p.wantControls(t, h.says("resume"), h.says("cancel-payment"), h.says("freeze-link"), h.says("mandates-revoke-now"))
 		p.want(t, 200, people+"1", h.says("line-paused", "Time", showTime("en", last, "15:04:05 MST")))
 		v.open(p.linkTo(t, "中文")).want(t, 200, "自动刷新已暂停")
 		v.open(link + "&lang=en")
@@ -536,7 +536,7 @@ func TestLine_APausedPageSaysUntilWhenTheTurnIsKept(t *testing.T) {
 		v.open(resume).want(t, 200, h.says("sign-in-title"))
 
 		visit := v.open("/sign-in")
-		visit.wantControls(t, h.says("pause"), h.says("mandates-revoke-now"))
+		visit.wantControls(t, h.says("pause"), h.says("freeze-link"), h.says("mandates-revoke-now"))
 		v.pause(visit).want(t, 200, h.says("line-visit-paused"))
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
+	"netbank/cluster/verdict"
 )
 
 // nodeStatus is a Status with what is needed only to judge it.
@@ -51,6 +52,29 @@ func (p *port) lineOf(s *cluster.Status) *LineStatus {
 		l.Waits = p.Waits()
 	}
 	return l
+}
+
+// agreeOnLineLength keeps one answer from having two lengths of the line, although its parts were counted at different moments.
+func (s *nodeStatus) agreeOnLineLength() {
+	if s.Health == nil || s.Health.Line == nil || s.Line == nil || !s.Line.Closed {
+		return
+	}
+	v := s.Health.Verdict
+	if s.Line.Lanes != nil {
+		v.Line = &verdict.Line{WaitSeconds: v.Line.WaitSeconds}
+		for _, lane := range *s.Line.Lanes {
+			v.Line.Waiting += lane.Waiting
+		}
+		if v.Cause == verdict.MessagesLimited || v.Cause == verdict.AtCapacity {
+			v.Count = v.Line.Waiting
+		}
+		s.Health = healthOf(v)
+	}
+	s.Line = new(*s.Line)
+	s.Line.Waiting = v.Line.Waiting
+	if s.Line.There != nil {
+		s.Line.There = new(min(*s.Line.There, v.Line.Waiting))
+	}
 }
 
 func (p *port) lanesOf(line *cluster.Line) (all []LaneStatus) {
@@ -111,12 +135,7 @@ func (p *port) statusWith(leader *Status) (Status, bool) {
 		now.OutboxLagSeconds = int(p.OutboxLag().Seconds())
 	}
 	now.adopt(leader)
-	if h := now.Health; h != nil && h.Line != nil && now.Line != nil && now.Line.Closed { // one answer must not have two lengths of the line
-		now.Line = new(*now.Line)
-		if now.Line.Waiting = h.Line.Waiting; now.Line.There != nil {
-			now.Line.There = new(min(*now.Line.There, h.Line.Waiting))
-		}
-	}
+	now.agreeOnLineLength()
 	now.judge()
 	now.adviseState()
 	if !ok {

@@ -11,6 +11,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
+	"netbank/internal/waiting"
 )
 
 func maintenance(start journal.Millis, length time.Duration) journal.Activation {
@@ -61,6 +62,16 @@ func TestCapacity(t *testing.T) {
 	}
 	f("a line that leaves time to pay", shortLived(30), `"advice":"busy"`)
 	f("a line that hardly does", shortLived(50), `"advice":"full"`, `"redirect":5,`)
+	sale := func(by journal.PartnerID, waitMax time.Duration) func(*saleFixture) {
+		return func(h *saleFixture) {
+			lane := waiting.Lane{Backlog: waiting.Backlog{ID: journal.LineLane{Partner: by}, Places: 450}, Share: 0.5}
+			lanes := &waiting.Lanes{Active: []waiting.Lane{lane}, IdleShare: 0.5}
+			h.api.bank = lined{h.bank, cluster.Line{Closed: true, Waiting: 450, Pace: gate.Pace{PerSecond: 10}, Lanes: lanes, WaitMax: waitMax}}
+		}
+	}
+	f("its own lane", sale(1, 2*time.Minute), `"advice":"busy"`, `"redirect":90,`)
+	f("its own lane near the longest wait", sale(1, 100*time.Second), `"advice":"full"`, `"redirect":90,`)
+	f("another partner's lane", sale(2, time.Minute), `"advice":"busy"`, `"redirect":0,`)
 	f("an endless line", func(h *saleFixture) { line(h, 1e6) }, `"advice":"full"`, `"redirect":null,`)
 	f("no leader", func(h *saleFixture) {
 		for class := range h.bank.refusals {

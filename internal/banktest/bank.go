@@ -68,7 +68,7 @@ func Prepare(t Machine, customers int) *Bank {
 		Dev: lab.Dev{
 			DataDir: t.TempDir(), CustomerAddr: addr[0], PartnerAddr: addr[1], OperatorAddr: addr[2], ShopAddr: addr[3], NotifyAddr: addr[4],
 			CoreAddr: addr[5], CoreAdmin: addr[6], CoreModel: "fixed:15ms", Customers: customers, PasswordHash: "cheap",
-			TOTPMax: lab.TOTPMaxForLoads, Transport: transport, CoreSeatsAuto: true, HoldPayments: true,
+			TOTPMax: lab.TOTPMaxForLoads, Transport: transport, CoreSeatsAuto: true, HoldPayments: true, FairLine: true,
 		},
 	}
 	if b.simulated() {

@@ -88,6 +88,8 @@ func (l *bankLab) crowd(t *testing.T, people int) {
 			}()
 		case "turn":
 			l.closeLine(t)
+		case "over": // the line has reached the longest wait
+			return
 		case "unknown": // the bank is busy
 		default:
 			t.Fatalf("a program that comes to the line is told %+v", s)
@@ -228,4 +230,13 @@ func lookAtTheLine(t *testing.T, browser context.Context, lab *bankLab, language
 	if strings.Contains(i.where(), "/wait") {
 		i.look("line-enter")
 	}
+	lab.netbank(t, "policy", "set", "--line-wait-max=1m", "--reason=test", "--yes")
+	i.queues(60, 15*time.Minute, stays, map[string]string{"en": "The line is full", "zh-CN": "排队人数已满"}[language])
+	i.look("line-full")
+	c := &consoleLab{bankLab: lab, browser: browser, axe: i.axe, address: lab.Operator.URL, token: lab.operatorToken(t)}
+	o := c.operator(t, language, true)
+	o.goTo("/")
+	o.reads(map[string]string{"en": "Everybody else", "zh-CN": "其他所有客户"}[language])
+	o.inspect("lanes")
+	lab.netbank(t, "policy", "set", "--line-wait-max=0", "--reason=test", "--yes")
 }

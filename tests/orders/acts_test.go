@@ -68,6 +68,7 @@ var acts = []act{
 	{"repeat-sorted", "", partners, 1, (*sequence).repeatSorted},
 	{"pay", "authenticator phone passkey session", anyTopic, 3, (*sequence).pay},
 	{"debit", "new new again", anyTopic, 3, (*sequence).debit},
+	{"debit-in-sale", "new again", partners | protections, 1, (*sequence).debitInSale},
 	{"try-forbidden", "", anyTopic, 2, (*sequence).tryForbidden},
 	{"end-protections", "", protections, 1, (*sequence).endProtections},
 

@@ -329,6 +329,7 @@ func (l partnerLine) grants() []right {
 
 func (s *sequence) sendPartner(l partnerLine) bool {
 	text := `,"name":"Shop"` + field("fingerprints", s.list("%q", l.certificates)) + field("redirectURIs", s.list("%q", l.uris))
+	text += field("openPaymentsMax", fmt.Sprint(openPaymentsMax))
 	if l.debitMax != "" {
 		text += field("debitMax", `[{"currency":"CNY","amount":"`+l.debitMax+`"}]`)
 	}

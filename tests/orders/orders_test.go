@@ -103,6 +103,7 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 	f("link",
 		"add-passkey pay:passkey",
 		"pay:phone pay:session",
+		"block:court-order debit-in-sale:new unblock:oldest debit-in-sale:new debit-in-sale:again",
 		"order:new repeat-sorted pay:phone repeat-sorted",
 		"pay:authenticator order:again pay:authenticator debit:new debit:again",
 		"file:reset-password change-password file:message try-forbidden pay:phone",

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"netbank/bench/flow"
@@ -81,6 +82,22 @@ func (s *sequence) debit(way string) bool {
 		s.lastDebit = debit{s.newKey(small), s.newest(mandate)}
 	}
 	return s.sendDebit(s.lastDebit, s.certificate())
+}
+
+// openPaymentsMax is more than the other acts leave open.
+const openPaymentsMax = 50
+
+// debitInSale debits from the partner's reserve: customers who were turned away have left it no room for another order.
+func (s *sequence) debitInSale(way string) bool {
+	client := s.client(s.certificate(), firstURI)
+	for i := range openPaymentsMax + 1 {
+		created, err := client.Create(banktest.Order("unpaid"), fmt.Sprint("unpaid-", len(s.trace), "-", i))
+		if err != nil {
+			return s.debit(way) && strings.Contains(err.Error(), "ACCESS_EXCEEDED")
+		}
+		defer func() { _, _ = client.Cancel(created.PaymentID) }() // otherwise the last step finds no way to pay
+	}
+	return false
 }
 
 func (s *sequence) sendDebit(d debit, cert right, more ...right) bool {

@@ -81,6 +81,9 @@ func (u *upgrade) run(program string, n *testNode) {
 		at := slices.Index(args, labOnly)
 		args = slices.Delete(args, at, at+2)
 	}
+	if program == u.old {
+		args = slices.DeleteFunc(args, func(arg string) bool { return arg == "--fair-line" })
+	}
 	if program == u.old && u.release == withoutMandates {
 		args = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--core-refunds") })
 	}

@@ -1,0 +1,187 @@
+package cluster
+
+import (
+	"errors"
+	"math"
+	"reflect"
+	"testing"
+	"time"
+
+	"netbank/cluster/gate"
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+	"netbank/cluster/stream"
+	"netbank/cluster/stream/wire"
+	"netbank/internal/waiting"
+)
+
+var (
+	saleLane     = journal.LineLane{Partner: 1}
+	hospitalLane = journal.LineLane{Partner: 2}
+)
+
+// addPartners registers the partners 2 to last.
+func (r *testNode) addPartners(last uint32) {
+	for id := uint32(2); id <= last; id++ {
+		r.put(&journal.Command{Body: &command.Command_PutPartner{PutPartner: &command.PutPartner{Id: id, Name: "Partner"}}})
+	}
+}
+
+// withFairLine is withLine with a line that is fair and closed, and with many idle partners.
+func withFairLine(t *testing.T, f func(t *testing.T, r *testCluster)) {
+	withLine(t, func(t *testing.T, r *testCluster) {
+		r.flows(10)
+		time.Sleep(2 * time.Second)
+		r.stands(true)
+		f(t, r)
+	}, func(r *testNode) {
+		r.cfg.FairLine = true
+		r.addPartners(100)
+	})
+}
+
+// join has customers take places at a worker, and returns the last one's payment. Those who stay poll once, and come in
+// when they are called.
+func (r *testCluster) join(t *testing.T, lane journal.LineLane, people int, stay bool) (last journal.PaymentID) {
+	t.Helper()
+	worker := r.nodes[3]
+	for range people {
+		id := r.createFor(lane.Partner).Payment
+		arrives(t, worker, id)
+		p, _, err := worker.Place(id, true)
+		if err != nil || p.Lane != lane {
+			t.Fatalf("the place is %+v (%v)", p, err)
+		}
+		if stay {
+			worker.LookedIn(lane, id, p.At, time.Hour)
+			go r.enterWhenCalled(t, worker, id)
+		}
+		last = id
+	}
+	return last
+}
+
+func (r *testCluster) enterWhenCalled(t *testing.T, n *Node, id journal.PaymentID) {
+	for !r.isCalled(id) {
+		select {
+		case <-t.Context().Done():
+			return
+		case <-time.After(time.Second):
+		}
+	}
+	_, _ = n.Submit(admission(id), time.Now().Add(time.Second)) // otherwise the room counts a no-show
+}
+
+func (r *testCluster) isCalled(id journal.PaymentID) bool {
+	p, _ := r.anyPlace(id)
+	return p.Called
+}
+
+func TestFairLine_ASmallPartnerPassesASaleUnderEveryLeader(t *testing.T) {
+	withFairLine(t, func(t *testing.T, r *testCluster) {
+		last := r.join(t, saleLane, 300, true)
+		place, _ := r.anyPlace(last)
+		f := func() {
+			t.Helper()
+			time.Sleep(3 * time.Second)
+			patient := r.join(t, hospitalLane, 1, true)
+			time.Sleep(time.Second)
+			now, _ := r.anyPlace(last)
+			if !r.isCalled(patient) || now.Called || now.At != place.At || now.Ahead >= place.Ahead {
+				t.Errorf("the patient is called: %v; the sale's last place was %+v, and is %+v", r.isCalled(patient), place, now)
+			}
+			place = now
+			for _, n := range r.nodes[1:] {
+				if line := n.Line(); line.Outlook(hospitalLane).Places > 1 || line.Outlook(saleLane).Places < now.Ahead {
+					t.Errorf("a node knows the lanes %+v", line.Lanes)
+				}
+			}
+		}
+		f()
+		r.kill(0)
+		r.lead(1)
+		f()
+	})
+}
+
+func TestFairLine_ThoseWhoHaveLeftCostTheirPartnerNothing(t *testing.T) {
+	withFairLine(t, func(t *testing.T, r *testCluster) {
+		buyer := r.join(t, saleLane, 150, true)
+		r.join(t, hospitalLane, 200, false)
+		patient := r.join(t, hospitalLane, 1, true)
+		time.Sleep(5 * time.Second)
+		if !r.isCalled(patient) || r.isCalled(buyer) {
+			t.Errorf("called behind 200 who have left: %v; behind 150 who stay: %v", r.isCalled(patient), r.isCalled(buyer))
+		}
+	})
+}
+
+func TestFairLine_ACampaignLeavesItsRestToThoseWhoWait(t *testing.T) {
+	withFairLine(t, func(t *testing.T, r *testCluster) {
+		n := r.nodes[0]
+		notice := noticeOf(n, 1, 30) // of 65; among all 100 partners, that is the weight 30
+		notice.GetNoticeCampaign().Steps[0].FromMs = int64(n.Now()) + 500
+		commit(t, n, notice)
+		r.join(t, saleLane, 100, true)
+		r.join(t, hospitalLane, 100, true)
+		time.Sleep(2 * time.Second)
+		if got := n.Line().Lanes.Lane(hospitalLane).Share; math.Abs(got-0.5) > 0.01 || len(n.Schedule().Grants()) != 1 {
+			t.Errorf("beside the grants %v, the only other partner that waits has the share %v", n.Schedule().Grants(), got)
+		}
+	})
+}
+
+func TestFairLine_TheLeadersSettingIsRecordedAlsoWithoutALine(t *testing.T) {
+	withNode(t, func(t *testing.T, r *testNode) {
+		r.boot()
+		for _, fair := range []bool{false, true, true, false} {
+			r.cfg.FairLine = fair
+			r.restartAfter(time.Second)
+			time.Sleep(time.Second)
+			if got := r.node.Line().Fair; got != fair {
+				t.Errorf("fair is %v, want %v", got, fair)
+			}
+		}
+	})
+}
+
+func TestPresence_AShortLaneIsCountedExactlyBesideACrowd(t *testing.T) {
+	var a presenceTracker
+	const crowd, few = 4 * presenceMax, 5
+	for i := range crowd + few {
+		lane := saleLane
+		if i < few {
+			lane = hospitalLane
+		}
+		a.record(lane, payment(i), poll{place: journal.Millis(1 + i), until: 1000}, 0)
+	}
+	lanes := []waiting.Lane{{Backlog: waiting.Backlog{ID: saleLane, Places: crowd}}, {Backlog: waiting.Backlog{ID: hospitalLane, Places: few}}}
+	reports := a.report(0, &Line{Lanes: &waiting.Lanes{Active: lanes}})
+	if a.size > presenceMax || reports[0].People < crowd*9/10 || reports[1].People != few {
+		t.Errorf("%d polls are remembered, and %d and %d people reported", a.size, reports[0].People, reports[1].People)
+	}
+}
+
+func TestLanesSurviveEncoding(t *testing.T) {
+	want := &waiting.Lanes{IdleShare: 0.25, CommonTier: 1, Active: []waiting.Lane{
+		{Backlog: waiting.Backlog{ID: saleLane, Places: 9}, Watermark: 8, People: 7, Share: 0.5, MeanShare: 1},
+		{Backlog: waiting.Backlog{ID: journal.LineLane{Partner: 1, Preferred: true}}, Share: 0.1, MeanShare: 0.2},
+	}}
+	want.Active[0].Turns = &[gate.GroupsMax]gate.Turn{{Ahead: 9, After: time.Second}}
+	if got, err := decodeLanes(encodeLanes(want)); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v (%v), want %+v", got, err, want)
+	}
+	for i, damage := range []func(*wire.Lanes){
+		func(w *wire.Lanes) { w.IdleShare = 0 },
+		func(w *wire.Lanes) { w.CommonTier = journal.Tiers },
+		func(w *wire.Lanes) { w.Active[0].Share = math.NaN() },
+		func(w *wire.Lanes) { w.Active[1].Preferred = false },
+		func(w *wire.Lanes) { w.Active[1].Turns = make([]*wire.Turn, gate.GroupsMax+1) },
+	} {
+		w := encodeLanes(want)
+		damage(w)
+		if _, err := decodeLanes(w); !errors.Is(err, stream.ErrFrame) {
+			t.Errorf("damage %d gives %v", i, err)
+		}
+	}
+}
