@@ -1385,16 +1385,16 @@ components:
           type: string
           enum: [waiting, turn, over, unknown]
           description: >
-            turn: open the address in open. over: stop polling. The payment no longer waits to be confirmed, or tooLate is set;
+            turn: open the address in open. over: stop polling. The payment no longer waits to be confirmed, or it gets no turn (code line-too-long);
             the page in open tells the customer. unknown: the place cannot be looked up, and code says why.
         code: {type: string, description: 'Why the place is unknown or refused, in one word: a code of the bank''s refusals, or not-found.'}
         reference: {type: string, pattern: '^[0-9A-Z]{5}-[0-9A-Z]{5}$', description: 'With code: what the bank explains the answer by.'}
-        ahead: {type: integer, minimum: 0, description: 'People ahead, without those who have been called.'}
+        ahead: {type: integer, minimum: 0, description: 'People ahead in the same lane, without those who have been called.'}
         fromSeconds: {type: integer, minimum: 0, description: 'The turn is expected between fromSeconds and toSeconds after asOf; both are absent if nobody can say.'}
         toSeconds: {type: integer, minimum: 0}
         asOf: {type: string, format: date-time}
         expires: {type: string, format: date-time, description: When the payment expires.}
-        tooLate: {type: boolean, description: 'With over: the turn would leave no time to pay before the payment expires.'}
+        tooLate: {type: boolean, description: 'With over: the turn would leave no time to pay before the payment expires. Without it, line-too-long means that the wait would be longer than the bank allows.'}
         open: {type: string, description: 'The address to open now, relative to this one.'}
         lookAgainSeconds: {type: integer, minimum: 1, description: Asking sooner changes nothing.}
       additionalProperties: true

@@ -1597,6 +1597,7 @@ components:
         seatsMax: {type: integer, description: "The highest possible value."}
         closed: {$ref: '#/components/schemas/ClosedClasses'}
         redirectShare: {type: number, minimum: 0.05, maximum: 0.95, description: "The part of the core's capacity that redirect customers get during a rush of express debits; 0.5 until it is set."}
+        lineWaitMaxSeconds: {type: integer, description: "Newcomers get no place in the line if they would wait for longer. Missing unless it is set."}
         coreCapacity: {type: integer, minimum: 1, maximum: 1000000, description: "Payments a second that the core can do, as stated by an operator. Absent if it is not stated."}
         at: {type: string, format: date-time}
         reason: {type: string}
@@ -1611,6 +1612,7 @@ components:
         description: {type: string, maxLength: 200}
         shares: {$ref: '#/components/schemas/Shares'}
         redirectShare: {type: number, minimum: 0.05, maximum: 0.95}
+        lineWaitMaxSeconds: {type: integer, minimum: 0, maximum: 86400, description: "At least 60; with 0, that of the policy applies."}
         weights: {$ref: '#/components/schemas/Weights'}
         closed: {type: array, items: {type: string, enum: [confirm, express, inquiry]}, description: "In addition to those that the policy closes."}
         level: &levelName {type: string, enum: [normal, reserve, emergency]}
@@ -1765,6 +1767,7 @@ components:
         weights: {$ref: '#/components/schemas/Weights'}
         seats: {type: integer, minimum: 0, maximum: 4096, description: "0 lets them follow from the stated capacity. It needs nodes with --core-seats-auto and without --core-seats."}
         closed: {$ref: '#/components/schemas/ClosedClasses'}
+        lineWaitMaxSeconds: {type: integer, minimum: 0, maximum: 86400, description: "At least 60; 0 clears it. If it is left out, the present value stays. A change is refused with 409 until all nodes are upgraded."}
         redirectShare: {type: number, minimum: 0.05, maximum: 0.95, description: "With three decimal places at most. If it is left out, the present value stays. A change is refused with 409 until all coordinators are upgraded."}
         coreCapacity: {type: integer, minimum: 0, maximum: 1000000, description: "Payments a second; 0 clears it. If it is left out, the present value stays. A change is refused with 409 until all coordinators are upgraded."}
         reason: *reason
@@ -2730,7 +2733,7 @@ components:
           additionalProperties: false
           required: [tried, paid, seconds]
           properties:
-            tried: {type: integer, description: "Includes those in doubt, queued, in line or refused. Leaves out those declined for a reason of their own."}
+            tried: {type: integer, description: "Includes those in doubt, queued or refused. Leaves out those in line, and those declined for a reason of their own."}
             paid: {type: integer}
             seconds: {type: integer}
         line:
@@ -2935,6 +2938,21 @@ components:
             perSecond: {type: number, description: "Customers admitted, recent mean."}
             carried: {type: number, description: "Capacity in customers a second; only if the leader can be asked."}
             noShows: {type: number, description: "Share of customers called who do not come; only if the leader can be asked."}
+            fair: {type: boolean, description: "--fair-line is in force."}
+            waitMaxSeconds: {type: integer, description: "The longest wait for which newcomers may join; only if it is set and the line is closed."}
+            lanes:
+              type: array
+              description: The 16 longest lanes, and then all others as one entry without a partner; only while a fair line is closed.
+              items:
+                type: object
+                additionalProperties: false
+                required: [waiting]
+                properties:
+                  partner: {type: integer}
+                  name: {type: string}
+                  preferred: {type: boolean, description: "The lane is for customers of the better tiers."}
+                  waiting: {type: integer}
+                  waitSeconds: {type: integer, description: "Of a newcomer, at the present pace; for the others, the longest. Missing if nobody can say."}
             waits:
               type: object
               description: Customers admitted by this node since it started, by how their waiting time compares with the range first shown.
