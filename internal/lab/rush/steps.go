@@ -83,10 +83,15 @@ func (t *tour) scaleOut(ctx context.Context) {
 	fastest := 0.
 	relieved := func(r reading) bool {
 		fastest = max(fastest, r.settled)
-		return r.line == 0 && r.workers == emergencyWorkers && fastest > before.settled // the line can end before its customers have paid
+		return r.line == 0 && r.workers == emergencyWorkers && fastest > before.settled
 	}
 	if t.await(ctx, "the end of the line", stepLimit, relieved) {
-		t.say("%.0f s after the command nobody waits, where %d did. Payments rose from %.0f to as many as %.0f a second.", time.Since(asked).Seconds(), before.line, before.settled, fastest)
+		t.say("%.0f s after the command nobody waits, where %d did.", time.Since(asked).Seconds(), before.line)
+		t.watch(ctx, readFor/2, func(r reading) bool { // the line can end before its customers have paid
+			fastest = max(fastest, r.settled)
+			return false
+		})
+		t.say("Payments rose from %.0f to as many as %.0f a second.", before.settled, fastest)
 	}
 }
 
