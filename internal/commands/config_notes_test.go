@@ -19,5 +19,6 @@ func TestConfigCheck_NotesTheSafeguardsThatAreOff(t *testing.T) {
 		f("core-dialect: "+preset, "The dialect sends the core no payment ID", preset != dialect.DefaultName)
 	}
 	f("", "New payments are not held", true)
-	f("hold-payments: true", "", false)
+	f("", "One partner's sale", true)
+	f("hold-payments: true\nfair-line: true", "", false)
 }
