@@ -50,12 +50,21 @@ func (lc *lineController) callLanes(m *journal.Machine, due int) (moves []*comma
 	}
 	c.scheduler.Call(due, c.backlogs, func(id journal.LineLane, turns int) float64 {
 		lane := m.LanePlaces(id)
-		to, left := lc.presence[id].call(lane, turns)
+		to, left := lc.presence[id].call(lane, lc.lastCall(lane), turns)
 		moves = append(moves, &command.MoveLane{Partner: uint32(id.Partner), Preferred: id.Preferred, WatermarkMs: int64(to)})
 		gone += left
 		return float64(lane.Ahead(to)) - left
 	})
 	return moves, gone
+}
+
+// lastCall returns where the last call in a lane has ended. The journal moves the watermark on to the oldest place, but reports
+// spread people evenly over time, so those in that gap would seem to have left.
+func (lc *lineController) lastCall(lane journal.LanePlaces) journal.Millis {
+	if marks := lc.marks[lane.Lane()]; len(marks) > 0 {
+		return marks[len(marks)-1].watermark
+	}
+	return lane.Watermark()
 }
 
 // forecastLanes renews the weights and the forecast when that is due.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"math"
+	"math/rand/v2"
 	"reflect"
 	"testing"
 	"time"
@@ -112,6 +113,22 @@ func TestFairLine_ThoseWhoHaveLeftCostTheirPartnerNothing(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		if !r.isCalled(patient) || r.isCalled(buyer) {
 			t.Errorf("called behind 200 who have left: %v; behind 150 who stay: %v", r.isCalled(patient), r.isCalled(buyer))
+		}
+	})
+}
+
+// Otherwise the room would call more than it has planned.
+func TestFairLine_ThoseWhoStayInALongLaneAreNotTakenForLeavers(t *testing.T) {
+	withFairLine(t, func(t *testing.T, r *testCluster) {
+		rng := rand.New(rand.NewPCG(1, 2))
+		for range 2 * presencePoints {
+			r.join(t, saleLane, 1, true)
+			time.Sleep(time.Duration(rng.ExpFloat64() * float64(10*time.Millisecond)))
+		}
+		before := r.nodes[0].Line().Waiting
+		time.Sleep(10 * time.Second)
+		if called := before - r.nodes[0].Line().Waiting; called < 85 || called > 110 {
+			t.Errorf("%d were called in 10 s, and ten a second can be served", called)
 		}
 	})
 }

@@ -196,13 +196,13 @@ func (t *presence) turnedAwayBetween(from, to journal.Millis) float64 {
 }
 
 // call returns the watermark that calls a number of people who are still present, and how many places it calls whose
-// customers have left. If t is nil, everybody counts as present.
-func (t *presence) call(lane journal.LanePlaces, people int) (to journal.Millis, gone float64) {
+// customers have left. from is where the last call has ended. If t is nil, everybody counts as present.
+func (t *presence) call(lane journal.LanePlaces, from journal.Millis, people int) (to journal.Millis, gone float64) {
 	if t == nil {
 		return lane.WatermarkFor(people), 0
 	}
 	watermark := lane.Watermark()
-	before := t.people(lane, watermark)
+	before := t.people(lane, from)
 	until := before + float64(people)
 	to, ok := t.place(until)
 	if !ok {

@@ -149,7 +149,7 @@ func TestLine_PlacesOfThoseWhoWereTurnedAwayTakeNoTurns(t *testing.T) {
 		leader.log.View(func(m *journal.Machine) {
 			line := m.Line()
 			report := worker.presence.reported(t, now, line.Watermark)
-			to, gone := mergeReports(now, line.Watermark, []*presence{report}, nil).call(m.LanePlaces(onlyLane), 1)
+			to, gone := mergeReports(now, line.Watermark, []*presence{report}, nil).call(m.LanePlaces(onlyLane), line.Watermark, 1)
 			if line.Waiting < 2*skipMax || to <= last.At || math.Round(gone) != float64(line.Waiting) {
 				t.Errorf("one turn passes %d of %d places, and %v count as gone", m.Ahead(to), line.Waiting, gone)
 			}
