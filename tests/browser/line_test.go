@@ -230,13 +230,32 @@ func lookAtTheLine(t *testing.T, browser context.Context, lab *bankLab, language
 	if strings.Contains(i.where(), "/wait") {
 		i.look("line-enter")
 	}
-	lab.netbank(t, "policy", "set", "--line-wait-max=1m", "--reason=test", "--yes")
-	i.queues(60, 15*time.Minute, stays, map[string]string{"en": "The line is full", "zh-CN": "排队人数已满"}[language])
-	i.look("line-full")
-	c := &consoleLab{bankLab: lab, browser: browser, axe: i.axe, address: lab.Operator.URL, token: lab.operatorToken(t)}
-	o := c.operator(t, language, true)
-	o.goTo("/")
-	o.reads(map[string]string{"en": "Everybody else", "zh-CN": "其他所有客户"}[language])
-	o.inspect("lanes")
-	lab.netbank(t, "policy", "set", "--line-wait-max=0", "--reason=test", "--yes")
+}
+
+func TestTheLineInABrowser_AtItsLongestWait(t *testing.T) {
+	t.Parallel()
+	browser := startBrowser(t)
+	lab := startLab(t)
+	lab.netbank(t, "policy", "set", "--core-capacity=1", "--line-wait-max=1m", "--reason=test", "--yes")
+	c := &consoleLab{bankLab: lab, browser: browser, axe: axe(t), address: lab.Operator.URL, token: lab.operatorToken(t)}
+	visitors := map[string]*visitor{"en": visit(t, browser, lab, "en", true), "zh-CN": visit(t, browser, lab, "zh-CN", true)}
+	for language, title := range map[string]string{"en": "The line is full", "zh-CN": "排队人数已满"} {
+		v := visitors[language]
+		call(v, page.SetBypassCSP, page.SetBypassCSPParams{Enabled: true})
+		v.until("the line is full", func() bool {
+			lab.crowd(t, 500)
+			_, link := lab.simplePay(t)
+			v.open(strings.Replace(link, "?", "/wait?", 1) + stays)
+			return strings.Contains(v.text(), title)
+		})
+	}
+	lab.netbank(t, "policy", "set", "--close=confirm", "--reason=nobody is called, so the line stays", "--yes")
+	for language, others := range map[string]string{"en": "Everybody else", "zh-CN": "其他所有客户"} {
+		o := c.operator(t, language, true)
+		o.goTo("/")
+		o.reads(others)
+		o.inspect("lanes")
+		i := &inspector{visitor: visitors[language], axe: c.axe, language: language, pictures: os.Getenv("NETBANK_SCREENSHOTS")}
+		i.look("line-full")
+	}
 }
