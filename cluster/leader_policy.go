@@ -50,17 +50,12 @@ func (n *Node) PolicyInForce() Policy { return n.PolicyUnder(n.Schedule().Active
 
 // PolicyUnder returns what PolicyInForce would be with another activation, or with none if it is nil.
 func (n *Node) PolicyUnder(a *journal.Activation) Policy {
-	var partners int
-	_ = n.View(func(m *journal.Machine) { partners = m.Counts().Partners })
-	return n.policyAmong(a, partners)
-}
-
-// policyAmong is PolicyUnder for a bank in which so many partners compete, including those with grants.
-func (n *Node) policyAmong(a *journal.Activation, partners int) Policy {
 	p, schedule := n.Policy(), n.Schedule()
 	if a == nil && len(schedule.Grants()) == 0 {
 		return p
 	}
+	var partners int
+	_ = n.View(func(m *journal.Machine) { partners = m.Counts().Partners })
 	set := schedule.Weighted(p.stored(), partners)
 	if a != nil {
 		set = a.Plan.Over(set)

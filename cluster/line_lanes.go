@@ -114,8 +114,7 @@ func (lc *lineController) countLanes(m *journal.Machine) []waiting.Lane {
 	return lanes
 }
 
-// lineWeights returns the partners' weights in the line. What campaigns leave is divided only among the partners that wait.
-// Divided among all, it would give a small one next to nothing.
+// lineWeights returns the partners' weights in the line. They follow from the policy, the grants and the active plan.
 func (n *Node) lineWeights(lanes []waiting.Lane) map[uint32]float64 {
 	schedule := n.Schedule()
 	grants := schedule.Grants()
@@ -129,7 +128,13 @@ func (n *Node) lineWeights(lanes []waiting.Lane) map[uint32]float64 {
 			others++
 		}
 	}
-	return n.policyAmong(schedule.Active(), len(grants)+max(others, 1)).Weights
+	policy := n.Policy()
+	set := schedule.WeightedForLine(policy.stored(), others)
+	if a := schedule.Active(); a != nil {
+		set = a.Plan.Over(set)
+	}
+	policy.adopt(&set)
+	return policy.Weights
 }
 
 // commonTier returns the tier with the most customers, or the worse of two. Just after a start it goes by those counted so far.

@@ -136,13 +136,16 @@ func TestFairLine_ThoseWhoStayInALongLaneAreNotTakenForLeavers(t *testing.T) {
 func TestFairLine_ACampaignLeavesItsRestToThoseWhoWait(t *testing.T) {
 	withFairLine(t, func(t *testing.T, r *testCluster) {
 		n := r.nodes[0]
-		notice := noticeOf(n, 1, 30) // of 65; among all 100 partners, that is the weight 30
-		notice.GetNoticeCampaign().Steps[0].FromMs = int64(n.Now()) + 500
-		commit(t, n, notice)
+		for partner, tps := range map[uint32]uint32{1: 30, 3: 1} { // of 65
+			notice := noticeOf(n, int(partner), tps)
+			notice.GetNoticeCampaign().Partner = partner
+			notice.GetNoticeCampaign().Steps[0].FromMs = int64(n.Now()) + 500
+			commit(t, n, notice)
+		}
 		r.join(t, saleLane, 100, true)
 		r.join(t, hospitalLane, 100, true)
 		time.Sleep(2 * time.Second)
-		if got := n.Line().Lanes.Lane(hospitalLane).Share; math.Abs(got-0.5) > 0.01 || len(n.Schedule().Grants()) != 1 {
+		if got := n.Line().Lanes.Lane(hospitalLane).Share; math.Abs(got-0.5) > 0.01 || len(n.Schedule().Grants()) != 2 {
 			t.Errorf("beside the grants %v, the only other partner that waits has the share %v", n.Schedule().Grants(), got)
 		}
 	})

@@ -207,22 +207,22 @@ func (s *Schedule) Grants() (all []Granted) {
 }
 
 // grantWeights returns weights that are in proportion to the grants. Weight 1 stands for an equal part of what is left for
-// the partners without one, or for the smallest grant if that is less. A grant never lowers a partner's weight.
-func (s *Schedule) grantWeights(base []Weight, partners int) (weights []Weight) {
+// the partners without one, or for unitMax if that is less. A grant never lowers a partner's weight.
+func (s *Schedule) grantWeights(base []Weight, partners int, unitMax int64) (weights []Weight) {
 	grants := s.Grants()
-	var capacity, granted, unit int64 = 0, 0, RateMax
+	var capacity, granted, unit int64 = 0, 0, unitMax
 	for i := range s.Campaigns {
 		capacity = max(capacity, int64(s.Campaigns[i].Capacity))
 	}
 	for _, g := range grants {
-		granted, unit = granted+int64(g.Rate), min(unit, int64(g.Rate))
+		granted += int64(g.Rate)
 	}
 	if others := int64(partners - len(grants)); others > 0 {
 		left := max(capacity-granted, granted*(ShareWhole-bookable)/bookable)
 		unit = max(min(unit, left/others), 1)
 	}
 	for _, g := range grants {
-		w := Weight{g.Partner, uint32(min(int64(g.Rate)*WeightUnit/unit, WeightMax))}
+		w := Weight{g.Partner, uint32(min(max(int64(g.Rate)*WeightUnit/unit, WeightUnit), WeightMax))}
 		if !slices.ContainsFunc(base, func(b Weight) bool { return b.Partner == w.Partner && b.Hundredths > w.Hundredths }) {
 			weights = append(weights, w)
 		}

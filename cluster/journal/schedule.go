@@ -50,7 +50,18 @@ func (s *Schedule) Active() *Activation {
 
 // Weighted returns a policy with the weights that follow from the grants in force. partners is the number of all partners.
 func (s *Schedule) Weighted(base Policy, partners int) Policy {
-	base.Weights = mergeWeights(base.Weights, s.grantWeights(base.Weights, partners))
+	smallest := int64(RateMax)
+	for _, g := range s.Grants() {
+		smallest = min(smallest, int64(g.Rate))
+	}
+	base.Weights = mergeWeights(base.Weights, s.grantWeights(base.Weights, partners, smallest))
+	return base
+}
+
+// WeightedForLine is Weighted for the waiting line, in which so many partners without a grant wait. They share all that the
+// grants leave: neither idle partners nor a tiny grant raise the weight of a sale.
+func (s *Schedule) WeightedForLine(base Policy, others int) Policy {
+	base.Weights = mergeWeights(base.Weights, s.grantWeights(base.Weights, len(s.Grants())+max(others, 1), RateMax))
 	return base
 }
 

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"os"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -138,6 +139,25 @@ func TestFairLine_VisitorsGoByTheOldestUncalledPlace(t *testing.T) {
 	}
 	f(2, b.now-second, 2)
 	f(1, b.now+1, 0)
+}
+
+func TestFairLine_PartnersWithoutAGrantKeepWhatIsLeft(t *testing.T) {
+	f := func(others int, grants []uint32, want ...Weight) {
+		t.Helper()
+		var s Schedule
+		for i, rate := range grants {
+			c := Campaign{Partner: PartnerID(1 + i), Capacity: 100, running: 1}
+			c.Steps = append(c.Steps, Step{Granted: rate})
+			s.Campaigns = append(s.Campaigns, c)
+		}
+		if got := s.WeightedForLine(Policy{}, others).Weights; !slices.Equal(got, want) {
+			t.Errorf("the grants %v beside %d others give %v, want %v", grants, others, got, want)
+		}
+	}
+	f(0, []uint32{80}, Weight{1, 400})
+	f(2, []uint32{80}, Weight{1, 800})
+	f(1, []uint32{79, 1}, Weight{1, 395}, Weight{2, 100})
+	f(1, []uint32{50, 30}, Weight{1, 250}, Weight{2, 150})
 }
 
 // acceptsExactly checks that n commands are done, and how the next one is refused.

@@ -45,6 +45,9 @@ func TestFairLine_OperatorsSeeWhoWaitsAlsoAfterARestart(t *testing.T) {
 		f := func() {
 			b.T.Helper()
 			b.Operate(0, []string{"status"}, "partner 2 (Demo partner): ", "everybody else: 0 waiting", "more than 600 s")
+			if console := string(b.Send(http.MethodGet, b.Demo.Operator.URL+"/", "")); !strings.Contains(console, "0 people · 0 s") {
+				b.T.Error("the console lacks the wait of everybody else")
+			}
 			metrics := string(b.Send(http.MethodGet, b.Demo.Operator.URL+"/metrics", ""))
 			for _, want := range []string{`lane_waiting{lane="ordinary",partner="2"}`, `lane_wait_seconds{lane="all",partner="other"} 0`} {
 				if !strings.Contains(metrics, want) {

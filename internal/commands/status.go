@@ -221,7 +221,7 @@ func (t *terminal) printLane(lane ops.LaneStatus) {
 	}
 	wait := "the wait is not known"
 	if lane.WaitSeconds != nil {
-		wait = fmt.Sprintf("a newcomer waits about %d s", *lane.WaitSeconds)
+		wait = fmt.Sprintf("about %d s at the present pace", *lane.WaitSeconds)
 	}
 	t.say("          %s: %d waiting, %s", who, lane.Waiting, wait)
 }
