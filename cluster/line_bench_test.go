@@ -29,6 +29,11 @@ func BenchmarkLeadersLine(b *testing.B) {
 
 func benchmarkLeadersLine(b *testing.B, fair bool, partners uint32, partnerOf func(place int) int) {
 	const places = 500_000
+	spread := func(place int) { // places of one millisecond are called together
+		if place%50 == 0 {
+			time.Sleep(time.Millisecond)
+		}
+	}
 	r := newTestNode(b)
 	r.cfg.Line = true
 	r.addPartners(partners)
@@ -36,6 +41,9 @@ func benchmarkLeadersLine(b *testing.B, fair bool, partners uint32, partnerOf fu
 	for i := range ids {
 		ids[i] = r.createFor(journal.PartnerID(1 + partnerOf(i))).Payment
 		r.puts = nil
+		if !fair {
+			spread(i)
+		}
 	}
 	r.start()
 	defer r.close()
@@ -52,7 +60,10 @@ func benchmarkLeadersLine(b *testing.B, fair bool, partners uint32, partnerOf fu
 	})
 	l := <-borrowed
 	r.applyNow(l.moveLineCall(&command.MoveLine{Closed: true, Fair: &fair}).cmd)
-	for _, id := range ids {
+	for i, id := range ids {
+		if fair {
+			spread(i)
+		}
 		r.applyNow(arrival(id))
 		p, _, _ := r.node.Place(id, false)
 		if rand.IntN(3) == 0 {
@@ -72,7 +83,7 @@ func benchmarkLeadersLine(b *testing.B, fair bool, partners uint32, partnerOf fu
 		r.keepLineForASecond(l, reports)
 	}
 	if left := r.node.Line().Waiting; left < places/2 || left == places {
-		b.Fatalf("%d of %d places are left; use -benchtime 10x", left, places)
+		b.Fatalf("%d of %d places are left; use -benchtime 200x", left, places)
 	}
 }
 
