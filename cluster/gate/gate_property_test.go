@@ -177,8 +177,8 @@ func (o *observer) judge(out []Decision) {
 		o.limit = o.g.limit.seats()
 		all, _ := o.inside()
 		bound := float64(o.g.search.best)*math.Exp(2*reachMax*placeStep) + 1
-		if bound < unprovenLimit { // calls that take very long do not count against it
-			bound = min(bound+float64(all), unprovenLimit)
+		if bound < lostSeatsMax { // calls that take very long do not count against it
+			bound = min(bound+float64(all), lostSeatsMax)
 		}
 		if o.limit < 1 || float64(o.limit) > bound {
 			o.t.Fatalf("the search allows %d seats with %d calls inside, its best limit is %d", o.limit, all, o.g.search.best)

@@ -1,11 +1,14 @@
 package gate
 
+import "time"
+
 // What takes the limit beyond a derived ceiling, tuned in simulation (bench/sim).
 const (
 	beyondPrice = 0.5 // the least slope of work against seats: 2 % more seats must bring 1 % more work
 	// The part of the stated capacity that is used there. A core that does less when it is overloaded needs the rest: if it
 	// falls behind, it gets the calls of all seats before a delayed answer shows that.
 	beyondUse = 2.0 / 3
+	safeFor   = 5 * time.Minute // for which seats that have overloaded the core are not tried again
 )
 
 // ceilings are the upper bounds of the limit.
@@ -45,7 +48,7 @@ type ceilingRaise struct {
 // overloaded takes the raise back.
 func (c *ceilingRaise) overloaded(now Time) {
 	if c.seats > 0 {
-		*c = ceilingRaise{safe: c.seats / 2, safeUntil: now + expectAgainAfter}
+		*c = ceilingRaise{safe: c.seats / 2, safeUntil: now + safeFor}
 	}
 }
 

@@ -22,10 +22,10 @@ type seatCut struct {
 	window uint32 // the probe window that judges it, whose calls meet none from before; 0: some of those are still inside
 }
 
-// cutIfSlow lowers the limit if the calls of a probe window were very slow. r is its sample, or zero; was is the best limit before that.
-func (s *limitSearch) cutIfSlow(t *probeWindow, r sample, was int) {
-	measured := r != sample{}
-	if measured && s.cut.isJudgedBy(t) {
+// cutIfSlow caps the limit if the calls of the closed probe window were very slow.
+func (s *limitSearch) cutIfSlow(m measurement) limitChange {
+	t := &s.closed
+	if m.sampled && s.cut.isJudgedBy(t) {
 		s.cut = seatCut{}
 	}
 	if cutAgain*s.slowness < s.futile {
@@ -35,29 +35,32 @@ func (s *limitSearch) cutIfSlow(t *probeWindow, r sample, was int) {
 	mostlySlow := 2*t.slow > t.answers || unanswered
 	slow := mostlySlow && t.used() >= fullWanted
 	verySlow := s.delay.length > 0 || s.slowness*t.heaviest > float64(letInCallBudget)
-	seats := max(int(cutKeeps*float64(min(was, s.best))), searchMin)
+	seats := max(int(cutKeeps*float64(min(m.best, s.best))), searchMin)
 	switch {
 	case s.cut.seats > 0 && !t.timedOut():
-		s.holdAt(s.cut.seats)
+		return limitChange{kind: capAt, seats: s.cut.seats, reason: limitSlowCalls}
 	case !slow:
-	case t.timedOut() || !measured:
+	case t.timedOut() || !m.sampled:
 		// No comparison can undo this cut, since time-outs all take equally long. It leaves what the core answers in half that time.
 		answered := t.answers * float64(s.timeout/2) / float64(t.until-t.from)
 		s.cut = seatCut{}
 		s.raise.overloaded(s.last)
-		s.holdAt(max(min(seats, int(answered)), searchMin))
+		return limitChange{kind: capAt, seats: max(min(seats, int(answered)), searchMin), reason: limitTimeouts}
 	case verySlow && s.slowness > cutAgain*s.futile:
-		s.cut = seatCut{seats: seats, before: r, at: s.last}
-		s.holdAt(seats)
+		s.cut = seatCut{seats: seats, before: m.sample, at: s.last}
+		return limitChange{kind: capAt, seats: seats, reason: limitSlowCalls}
 	}
+	return limitChange{}
 }
 
-// noteOldest opens the probe window that judges a cut, once the oldest call inside has begun after the cut.
-func (s *limitSearch) noteOldest(granted Time) {
-	if c := &s.cut; c.seats > 0 && c.window == 0 && granted >= c.at {
-		s.restart()
-		c.window = s.open.number
+// judgeCutFrom opens the probe window that judges a cut, once the oldest call inside has begun after the cut.
+func (s *limitSearch) judgeCutFrom(oldest Time) limitChange {
+	c := &s.cut
+	if c.seats == 0 || c.window != 0 || oldest < c.at {
+		return limitChange{}
 	}
+	c.window = s.nextWindow()
+	return limitChange{window: discardWindows}
 }
 
 func (c *seatCut) isJudgedBy(t *probeWindow) bool { return c.window != 0 && t.number >= c.window }
@@ -72,13 +75,13 @@ func (c *seatCut) failed(t *probeWindow, r sample) bool {
 }
 
 // undoCut goes on from the calls that were inside before the cut.
-func (s *limitSearch) undoCut(r sample, ceiling *ceilings) {
+func (s *limitSearch) undoCut(r sample, ceiling *ceilings) limitChange {
 	before := s.cut.before
 	s.cut = seatCut{}
 	s.futile = math.Exp(min(before.slowness(), r.slowness()))
 	s.most[0] = max(s.most[0], int(math.Exp(before.calls)))
-	s.best = max(int(math.Round(math.Exp(before.calls))), s.best)
-	s.nextSeats = s.best
+	seats := max(int(math.Round(math.Exp(before.calls))), s.best)
+	c := limitChange{kind: moveTo, seats: seats, try: seats, reason: limitCutUndone}
 	if s.delay.explains(s.futile) {
 		// What was learnt is about a core without this delay, whose knee lay far lower.
 		s.drops = dropDetector{delay: s.delay.length}
@@ -86,9 +89,11 @@ func (s *limitSearch) undoCut(r sample, ceiling *ceilings) {
 		s.posterior.begin(ceiling.needed(s.futile))
 		s.learn(before)
 		s.learn(r)
-		s.choose(before, true, ceiling)
+		c = s.choose(seats, before, true, ceiling)
+		c.reason = limitDelay
 	}
-	s.restart()
+	c.window = discardWindows
+	return c
 }
 
 // timedOut reports whether many calls of a probe window that has ended got no answer.

@@ -56,7 +56,7 @@ func TestSeatCut_FailsOnlyIfLaterCallsWereAnsweredAndNoShorter(t *testing.T) {
 		t.Helper()
 		s := &New(Config{Seek: true}).search
 		s.cut = seatCut{seats: 20, before: measured(30, 3), at: time.Minute}
-		s.noteOldest(oldest)
+		s.setLimit(s.judgeCutFrom(oldest))
 		window := probeWindow{number: s.open.number, begun: 20, out: unanswered}
 		if got := s.cut.failed(&window, measured(20, seconds)); got != want {
 			t.Errorf("failed: %v", got)

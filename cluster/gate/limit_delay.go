@@ -4,7 +4,8 @@ import "time"
 
 // Constants of answerDelay, tuned in simulation (bench/sim).
 const (
-	delayMin = 500 * time.Millisecond // below it, probe windows follow each other quickly enough
+	delayMin     = 500 * time.Millisecond // below it, probe windows follow each other quickly enough
+	delayUnusual = 2                      // multiple of the unloaded latency from which a call counts as delayed
 	// So many answers in less than two thirds of the delay show that it has ended. Each other answer lets earlyKept of them count
 	// on, so that occasional ones do not add up.
 	earlyAnswers = 5
@@ -25,7 +26,7 @@ type answerDelay struct {
 
 // shownBy reports whether the shortest call of a probe window was delayed.
 func (d *answerDelay) shownBy(t *probeWindow) bool {
-	return t.shortest >= max(delayMin, expectedSlowdown*d.usual)
+	return t.shortest >= max(delayMin, delayUnusual*d.usual)
 }
 
 // calibrate takes the delay from a probe window that was measured.
@@ -52,9 +53,12 @@ func (d *answerDelay) explains(callTime float64) bool { return callTime < delayS
 
 func (d *answerDelay) ended() bool { return d.early >= earlyAnswers }
 
-// startOver begins the search anew after a delay, with the seats that the same throughput takes now (Little's law).
-func (s *limitSearch) startOver(ceiling int) {
+// restartAfterDelay begins the search anew after a delay, with the seats that the same throughput takes now (Little's law).
+func (s *limitSearch) restartAfterDelay(ceiling *ceilings) limitChange {
+	if !s.delay.ended() {
+		return limitChange{}
+	}
 	latency := time.Duration(s.delay.earlyTime / s.delay.early)
 	seats := int(time.Duration(s.best) * latency / s.delay.length)
-	s.start(s.last, max(seats, min(s.best, searchStart)), false, latency, ceiling)
+	return restart(max(seats, min(s.best, searchStart)), ceiling.seats, latency, limitDelayEnded)
 }

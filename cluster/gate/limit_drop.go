@@ -70,3 +70,21 @@ func (p *dropDetector) check(now Time, inFlightNs int64) (r sample, dropped bool
 	}
 	return sample{}, false
 }
+
+// followDrop moves the limit if the core does much less. The probe windows under way began with another core.
+func (s *limitSearch) followDrop(ceiling *ceilings) limitChange {
+	if !s.drops.due(s.last) {
+		return limitChange{}
+	}
+	r, dropped := s.drops.check(s.last, s.inFlightNs)
+	if !dropped {
+		return limitChange{}
+	}
+	s.slowness = math.Exp(r.slowness())
+	s.raise.overloaded(s.last)
+	s.learn(r)
+	c := s.choose(s.best, r, true, ceiling)
+	c.reason = limitDrop
+	c.window = discardWindows
+	return c
+}

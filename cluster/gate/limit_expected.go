@@ -6,8 +6,11 @@ const (
 	// expectedSlowdown is the multiple of its unloaded latency at which a core has shown that it cannot take the expected limit.
 	expectedSlowdown = 2
 	// A core that takes less than unloadedSlowdown times that latency is not beyond its knee, and keeps unloadedRoom times the seats it uses.
-	unloadedSlowdown = 1.1
-	unloadedRoom     = 1.2
+	unloadedSlowdown    = 1.1
+	unloadedRoom        = 1.2
+	expectedIntervalMin = 500 * time.Millisecond // in which answers are counted
+	watchedFrom         = 32                     // calls inside up to which a slowdown is left to the probe windows
+	kneeHintFrom        = 32                     // an expected limit up to this is no hint at the knee: fast cores reach their peak far above it
 	// expectAgainAfter is for how long seats must be left over before a limit that load has lowered returns to the expected one.
 	expectAgainAfter = 5 * time.Minute
 )
@@ -47,41 +50,70 @@ func (g *Gate) ExpectLimit(now Time, seats int, latency time.Duration, atOnce bo
 		g.estimate.stretch = float64(latency)
 	}
 	if x.trusted && x.seats < g.search.best {
-		g.restartSearch(max(x.seats, int(x.shown), searchStart))
+		g.search.setLimit(g.restartExpecting(max(x.seats, int(x.shown), searchStart), limitExpected))
 	}
-	g.checkExpectation()
+	g.adjustToExpectation()
 	g.limit.request(g.search.allowed() + g.lost)
 	return g.fill(out)
 }
 
-// checkExpectation raises the limit to the expected one when that is due, and takes it back if the core slows down.
-func (g *Gate) checkExpectation() {
+// expectedSeats returns the expected limit under the ceiling.
+func (g *Gate) expectedSeats() int { return min(g.expected.seats, g.limit.ceiling) }
+
+// raiseToExpected restarts a lower search at the expected limit when that is due.
+func (g *Gate) raiseToExpected() limitChange {
 	x, s := &g.expected, &g.search
-	seats := min(x.seats, g.limit.ceiling)
-	if g.now >= x.due {
-		if s.best < seats && (s.proved < seats || 10*s.best < 9*seats) { // the search rounds its limits
-			g.restartSearch(seats)
-			x.trusted, x.shown, x.from, x.done = true, 0, g.now, g.done
-		}
+	if g.now < x.due {
+		return limitChange{}
+	}
+	seats := g.expectedSeats()
+	if s.best >= seats || s.proved >= seats && 10*s.best >= 9*seats { // the search rounds its limits
 		s.proved = max(s.proved, seats)
+		return limitChange{}
 	}
-	if interval := g.now - x.from; interval >= max(x.latency, dropInterval) {
-		x.used = (g.done - x.done) * float64(x.latency) / float64(interval) // Little's law
-		x.shown, x.from, x.done = max(x.shown, x.used), g.now, g.done
+	x.trusted = true
+	x.shown = 0
+	x.from = g.now
+	x.done = g.done
+	return g.restartExpecting(seats, limitExpected)
+}
+
+// countWork ends an interval when that is due. done is Gate.done.
+func (x *expectation) countWork(now Time, done float64) {
+	interval := now - x.from
+	if interval < max(x.latency, expectedIntervalMin) {
+		return
 	}
-	slow := g.shared() > unprovenLimit && g.seatTime() > expectedSlowdown*float64(x.latency)
-	if x.trusted = x.trusted && !s.filled; x.trusted && slow {
-		x.trusted = false
-		g.restartSearch(max(int(x.shown), searchStart))
-	}
-	x.unloaded = seats > 0 && g.seatTime() < unloadedSlowdown*float64(x.latency)
-	// Calls that begin together are answered together, and the search would take the gaps for a drop.
-	if least := min(int(unloadedRoom*x.used), seats); x.unloaded {
-		s.best, s.seats, s.nextSeats = max(s.best, least), max(s.seats, least), max(s.nextSeats, least)
-	}
+	x.used = (done - x.done) * float64(x.latency) / float64(interval) // Little's law
+	x.shown = max(x.shown, x.used)
+	x.from = now
+	x.done = done
+}
+
+// takeExpectedBack restarts the search at what the core has shown, if it slows down under a limit that no load has tested.
+func (g *Gate) takeExpectedBack() limitChange {
+	x := &g.expected
+	slow := g.shared() > watchedFrom && g.seatTime() > expectedSlowdown*float64(x.latency)
 	if slow || g.wanted() {
 		x.due = g.now + expectAgainAfter
 	}
+	x.trusted = x.trusted && !g.search.filled
+	if !x.trusted || !slow {
+		return limitChange{}
+	}
+	x.trusted = false
+	return g.restartExpecting(max(int(x.shown), searchStart), limitExpectationFailed)
+}
+
+// floorIfUnloaded leaves a core that load has not slowed down the seats that it uses. Calls that begin together are answered
+// together, and the search would take the gaps for a drop.
+func (g *Gate) floorIfUnloaded() limitChange {
+	x := &g.expected
+	x.unloaded = x.seats > 0 && g.seatTime() < unloadedSlowdown*float64(x.latency)
+	if !x.unloaded {
+		return limitChange{}
+	}
+	return limitChange{kind: floorAt, seats: min(int(unloadedRoom*x.used), g.expectedSeats()), reason: limitUnloaded}
 }
 
 // hasRoom reports whether a seat is free in a core that load has not slowed down. A refusal would then make no call faster.
@@ -90,9 +122,9 @@ func (g *Gate) hasRoom() bool {
 	return unloaded && !g.stalled && !g.wanted()
 }
 
-// restartSearch begins the search anew. A small limit is no hint at the knee: fast cores reach their peak far above it.
-func (g *Gate) restartSearch(seats int) {
-	s := &g.search
-	s.start(g.now, seats, seats > unprovenLimit, g.expected.latency, g.limit.ceiling)
-	s.proved = s.best
+func (g *Gate) restartExpecting(seats int, reason LimitReason) limitChange {
+	c := restart(seats, g.limit.ceiling, g.expected.latency, reason)
+	c.knee = seats > kneeHintFrom
+	c.proved = true
+	return c
 }

@@ -18,7 +18,7 @@ func TestLimitSearch_CallsLostByTheCoreDoNotKeepTheirSeats(t *testing.T) {
 		if most := perSecond * seconds; core.started < most*9/10 {
 			t.Errorf("%d of %d were let in after %v without work", core.started, most, idle)
 		}
-		if l := g.Snapshot().Limit; l > unprovenLimit {
+		if l := g.Snapshot().Limit; l > lostSeatsMax {
 			t.Errorf("%d seats, although so many were never needed", l)
 		}
 	}

@@ -8,7 +8,14 @@ const (
 	stallAnswers    = 20 // answers that should have come by now
 	// More calls inside than this do not shorten the stall timeout. Calls that begin together, as when the limit rises,
 	// are answered together by a core that takes equally long for each, and in between it is silent.
-	stallCalls = 10
+	stallCalls   = 10
+	soundAnswers = 20 // fewer answers between two stalls show a slow core
+)
+
+// Constants of countLost.
+const (
+	lostAfter    = 20 // multiple of a debit's time
+	lostSeatsMax = 32 // the limit and the lost calls together
 )
 
 // seats returns how many calls may be expected inside the core at once, without those in Resolve's own seats.
@@ -264,11 +271,11 @@ func (g *Gate) stallTimeout() time.Duration {
 
 // countLost counts the calls that the core, or the network before it, has probably lost: those that have been inside for
 // twenty times as long as a debit takes. If there are few seats, such calls would soon hold all of them until the core
-// timeout. So they do not count against the limit that the search has found, up to unprovenLimit, the limit that needs no
-// proof. countLost returns their number, and when the next call will count as lost, or never.
+// timeout. So they do not count against the limit that the search has found, up to lostSeatsMax.
+// countLost returns their number, and when the next call will count as lost, or never.
 func (g *Gate) countLost() (lost int, next Time) {
-	after := max(stallTimeoutMin, min(time.Duration(stallAnswers*g.search.slowness), g.coreLimit))
-	for slot := g.oldest; slot != none && lost < unprovenLimit-g.search.seats; slot = g.entries[slot].next {
+	after := max(stallTimeoutMin, min(time.Duration(lostAfter*g.search.slowness), g.coreLimit))
+	for slot := g.oldest; slot != none && lost < lostSeatsMax-g.search.seats; slot = g.entries[slot].next {
 		if at := g.entries[slot].granted + after; at > g.now {
 			return lost, at
 		}
@@ -297,7 +304,7 @@ type silence struct {
 
 // ends records a stall. A core that has stalled again after only a few answers is slow, and all calls count.
 func (s *silence) ends(now Time) {
-	if s.sound >= stallAnswers {
+	if s.sound >= soundAnswers {
 		s.until = now
 	}
 	s.sound = 0

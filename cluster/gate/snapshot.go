@@ -33,6 +33,7 @@ type Snapshot struct {
 	// Counts holds the number of decisions by class and reason; those under Admitted are starts.
 	Counts [Classes][Reasons]uint64
 	Tally  Tally
+	Moves  LimitMoves // of Found
 }
 
 // Snapshot returns the state as of the last event.
@@ -56,6 +57,7 @@ func (g *Gate) Snapshot() Snapshot {
 	}
 	if g.search.enabled {
 		s.Found = g.search.best
+		s.Moves = g.search.moves
 	}
 	s.Tally.Stalls = uint64(g.stall)
 	if g.stalled {
