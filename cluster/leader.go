@@ -538,6 +538,7 @@ func (l *leader) tickCoarse() {
 	l.othersKnown = l.othersKnown || l.now-l.started >= l.n.cfg.seatLifetime() || l.allReported()
 	snapshot := l.gate.Snapshot()
 	l.n.gateSnapshot.Store(&snapshot)
+	l.reportLimit(&snapshot.Moves)
 	l.storeLimit(snapshot.Found)
 	l.storeSeats()
 	l.housekeeping()

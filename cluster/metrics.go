@@ -41,16 +41,17 @@ var (
 type metrics struct {
 	all []prometheus.Collector
 
-	refusals  [gate.Classes][gate.Reasons]prometheus.Counter
-	waits     [gate.Classes]prometheus.Observer
-	calls     [operations][outcomes]prometheus.Observer
-	states    [journal.StateReversing + 1]prometheus.Counter
-	ended     [journal.KindMandate][journal.StateReversing + 1]prometheus.Counter
-	commits   prometheus.Histogram
-	commands  prometheus.Histogram
-	bytes     prometheus.Counter
-	late      prometheus.Counter
-	reversals prometheus.Counter
+	limitMoves [gate.LimitReasons]prometheus.Counter
+	refusals   [gate.Classes][gate.Reasons]prometheus.Counter
+	waits      [gate.Classes]prometheus.Observer
+	calls      [operations][outcomes]prometheus.Observer
+	states     [journal.StateReversing + 1]prometheus.Counter
+	ended      [journal.KindMandate][journal.StateReversing + 1]prometheus.Counter
+	commits    prometheus.Histogram
+	commands   prometheus.Histogram
+	bytes      prometheus.Counter
+	late       prometheus.Counter
+	reversals  prometheus.Counter
 
 	streams         prometheus.Counter
 	followerStreams prometheus.Counter
@@ -125,6 +126,13 @@ func (m *metrics) gate(n *Node) {
 		for reason := gate.Reason(1); reason < gate.Reasons; reason++ {
 			m.refusals[class][reason] = refusals.WithLabelValues(class.String(), reason.String())
 		}
+	}
+	moves := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "netbank_gate_limit_moves_total", Help: "Changes of the limit that the gate expects to be best, by reason.",
+	}, []string{"reason"})
+	m.add(moves)
+	for reason := range gate.LimitReason(gate.LimitReasons) {
+		m.limitMoves[reason] = moves.WithLabelValues(reason.String())
 	}
 	m.value("netbank_gate_seats", "Calls inside the core now, including those of the resolver.", n.whileLeading(func() float64 { return float64(n.gateSnapshot.Load().Taken) }))
 	m.value("netbank_gate_limit", "The most calls that may be inside the core at once, not including those of the resolver.", n.whileLeading(func() float64 { return float64(n.gateSnapshot.Load().Limit) }))

@@ -2817,6 +2817,7 @@ components:
         stamp: {type: string, format: date-time, description: "The journal's time."}
         seats: {type: integer, description: "Calls inside the core."}
         limit: {type: integer}
+        limitReason: {type: string, description: "Why the limit has last moved, such as throughput or delay. Missing if the limit is fixed."}
         stalled: {type: boolean}
         open: {type: integer, description: "Payments not yet final."}
         inDoubt: {type: integer}

@@ -71,6 +71,7 @@ func (s *nodeStatus) adopt(theirs *Status) {
 	s.LeaderAdvicePhrases, s.ObstaclePhrase = theirs.LeaderAdvicePhrases, theirs.ObstaclePhrase
 	s.CutOff = slices.DeleteFunc(theirs.CutOff, func(node uint32) bool { return node == s.Node })
 	s.NoLimits, s.ReferenceRange, s.OutboxLagSeconds = theirs.NoLimits, theirs.ReferenceRange, theirs.OutboxLagSeconds
+	s.LimitReason = theirs.LimitReason
 	s.NoImportApproval = theirs.NoImportApproval
 	if theirs.Upgrade != nil {
 		s.Upgrade = theirs.Upgrade

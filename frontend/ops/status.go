@@ -169,6 +169,9 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 		Clock: ClockStatus{DeviationMillis: s.Clock.Deviation.Milliseconds(), Stopped: s.Clock.Stopped, Remedy: s.Clock.Remedy},
 	}
 	_ = p.view(func(m *journal.Machine) { out.NoImportApproval = !m.ImportsNeedApproval() }) // a worker has it from the leader
+	if s.Gate.Found > 0 {
+		out.LimitReason = s.Gate.Moves.Last.Reason.String()
+	}
 	out.phoneAdvice = p.phoneAdvice()
 	for _, n := range s.CutOff {
 		out.CutOff = append(out.CutOff, uint32(n))

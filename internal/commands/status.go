@@ -93,6 +93,9 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	}
 	if v.Role == "leader" || v.FiguresFrom != 0 {
 		t.say("gate      %d of %d seats taken", v.Seats, v.Limit)
+		if v.LimitReason != "" {
+			t.say("limit     reason of its last move: %s", v.LimitReason)
+		}
 		t.printQueue(v.Classes)
 	}
 	if v.Role != ops.RoleWorker {

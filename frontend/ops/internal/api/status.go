@@ -28,6 +28,7 @@ type Status struct {
 	Stamp         time.Time     `json:"stamp"`   // the journal's time
 	Seats         int           `json:"seats"`   // calls inside the core
 	Limit         int           `json:"limit"`
+	LimitReason   string        `json:"limitReason,omitempty"` // why it has last moved; missing: it is fixed
 	Stalled       bool          `json:"stalled"`
 	Open          int           `json:"open"`                 // payments not yet final
 	InDoubt       uint64        `json:"inDoubt"`              // in doubt or being reversed
