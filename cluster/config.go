@@ -47,7 +47,7 @@ const (
 	// journal.ExpressDeadline, and long after journal.AnsweredWithin.
 	ExpressBudget = 10 * time.Second
 	// ExpressObjective is how soon a debit or refund is to be answered. The gate refuses at once what it does not expect to
-	// answer by then.
+	// answer by then. While the core's answers are delayed, the objective grows up to ExpressBudget.
 	ExpressObjective = 2500 * time.Millisecond
 	// DebitsPerSecondDefault is the quota of debits and refunds of a partner whose record says 0. One second's worth may
 	// come at once.

@@ -62,8 +62,11 @@ func (l *leader) offerToGate(c *call) {
 	c.ticket = l.ticket
 	l.calls[c.ticket] = c
 	o := gate.Offer{Ticket: c.ticket, Class: c.class, Tier: c.tier, Partner: c.partner, Weight: c.weight, Budget: c.deadline - l.now}
-	if c.within > 0 {
-		o.Budget = min(o.Budget, c.within)
+	if within := c.within; within > 0 {
+		if c.class == gate.Express { // a partner prefers a late answer to a refusal
+			within = l.gate.Attainable(within)
+		}
+		o.Budget = min(o.Budget, within)
 	}
 	o.LetIn = l.letIn(c.class)
 	l.decide(l.gate.Offer(l.now, o, l.decisions[:0]))

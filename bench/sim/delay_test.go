@@ -25,6 +25,16 @@ func statedSale(core congestion.Model, times float64, changes ...Weather) Scenar
 	return s
 }
 
+// debits come at half of a truly stated capacity, and each is sent once.
+func debits(core congestion.Model, capacity float64, changes ...Weather) Scenario {
+	_, peak := core.Knee()
+	const share = 1e-6 // of all other work
+	return Scenario{
+		Name: "debits", Core: core, Scale: peak / capacity / congestion.ExpressMean.Seconds(), Stated: capacity, Length: 3 * time.Minute, Weather: changes,
+		Times: share, Bulk: 1, Flood: []Surge{{Until: lengthMax, Factor: 0.5 * partners / expressShare / share}}, Habits: Habits{Tries: 1}, bankDebits: true,
+	}
+}
+
 // changing begins a statedSale under a policy.
 func changing(t *testing.T, p Policy, core congestion.Model, times float64, seed uint64, changes ...Weather) *run {
 	t.Helper()
@@ -73,6 +83,50 @@ func TestDelay_AHealthyCoreGetsTheSeatsThatItNeeds(t *testing.T) {
 	f(5*time.Second, time.Minute)
 }
 
+func TestDelay_DebitsSoonGetThroughAgain(t *testing.T) {
+	t.Parallel()
+	f := func(capacity float64, delay, within time.Duration) {
+		t.Helper()
+		for _, core := range []congestion.Model{pool(), narrow(), convoying()} {
+			for _, seed := range sample(1, tuningSeeds(4)...) {
+				r, err := prepare(debits(core, capacity, delayed(delay)), Installed(), seed)
+				if err != nil {
+					t.Fatal(err)
+				}
+				r.goOn(changeAt + within)
+				ended := &r.result.Outcomes[firstPartner]
+				clear(ended[:])
+				r.goOn(time.Minute)
+				if failed := ended[Late] + ended[Refused] + ended[Abandoned]; 100*failed >= ended[Completed] {
+					t.Errorf("%+v, seed %d: %d debits failed, and %d settled", core, seed, failed, ended[Completed])
+				}
+			}
+		}
+	}
+	for _, capacity := range []float64{statedRate, 300} {
+		f(capacity, 2*time.Second, 15*time.Second)
+		f(capacity, 4*time.Second, 30*time.Second)
+	}
+}
+
+func TestDelay_ADistantCoreGetsWhatItBears(t *testing.T) {
+	t.Parallel()
+	f := func(core congestion.Model, share float64) {
+		t.Helper()
+		for _, delay := range []time.Duration{1200 * time.Millisecond, 2600 * time.Millisecond, 4 * time.Second} {
+			for _, seed := range sample(1, tuningSeeds(4)...) {
+				r := changing(t, Installed(), core, 2, seed, Weather{Capacity: 1, Delay: delay})
+				r.goOn(time.Minute)
+				if paid, _ := r.goOn(3 * time.Minute); paid < share*statedRate || r.timeouts() > 0 || r.result.SignedRefused > 0 {
+					t.Errorf("%v, seed %d: %.1f payments a second, %d time-outs, %d refused", delay, seed, paid, r.timeouts(), r.result.SignedRefused)
+				}
+			}
+		}
+	}
+	f(narrow(), 0.6)
+	f(pool(), 0.85)
+}
+
 func TestDelay_ItsEndInARushDoesNotFloodTheCore(t *testing.T) {
 	t.Parallel()
 	const endsAt = 3 * time.Minute
@@ -90,22 +144,18 @@ func TestDelay_ItsEndInARushDoesNotFloodTheCore(t *testing.T) {
 
 func TestDelay_AnOverloadedCoreIsNotTakenForADelayedOne(t *testing.T) {
 	t.Parallel()
-	f := func(core congestion.Model, p Policy) {
+	f := func(core congestion.Model) {
 		t.Helper()
 		for _, seed := range sample(2, tuningSeeds(4)...) {
-			r := changing(t, p, core, 1.5, seed, Weather{At: changeAt, Capacity: 0.05})
+			r := changing(t, Installed(), core, 1.5, seed, Weather{At: changeAt, Capacity: 0.05})
 			r.goOn(changeAt + 30*time.Second)
 			if _, limit := r.goOn(3 * time.Minute); limit > 32 || r.timeouts() > 30 {
 				t.Errorf("%+v, seed %d: up to %d seats, and %d time-outs", core, seed, limit, r.timeouts())
 			}
 		}
 	}
-	f(narrow(), Installed())
-
-	// The installed gate floods a pool with some seeds: see pool-slowed in the scorecard.
-	searchOnly := Installed()
-	searchOnly.sizing.AutoLimit = false
-	f(pool(), searchOnly)
+	f(narrow())
+	f(pool())
 }
 
 func TestDelay_TheAnnouncedWaitFollowsASlowdown(t *testing.T) {

@@ -9,10 +9,12 @@ import (
 
 // The defaults of a node.
 const (
-	installedSeats         = 64
-	installedSendBy        = 2 * time.Second
-	installedRedirectShare = 0.5
-	leaderTick             = 250 * time.Millisecond // between two applications of the policy
+	installedSeats          = 64
+	installedSendBy         = 2 * time.Second
+	installedRedirectShare  = 0.5
+	installedDebitObjective = 2500 * time.Millisecond
+	installedDebitBudget    = 10 * time.Second
+	leaderTick              = 250 * time.Millisecond // between two applications of the policy
 )
 
 // Installed is the gate as `netbank init` installs it. It has a line and the default redirect share, and its ceiling and

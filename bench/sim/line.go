@@ -322,6 +322,9 @@ func (r *run) timeLimit(op Operation) time.Duration {
 	if r.queues(op) {
 		return lineQueue
 	}
+	if op == Express && r.s.bankDebits {
+		return installedDebitBudget
+	}
 	return op.terms().slo
 }
 

@@ -390,6 +390,9 @@ func (r *run) atLeader(e event) {
 func (r *run) offerOf(c *call) gate.Offer {
 	who, terms := &r.customers[c.customer], c.op.terms()
 	o := gate.Offer{Ticket: c.ticket, Class: terms.class, Weight: c.weight, Budget: r.timeLimit(c.op) + c.still - (r.now - c.asked), LetIn: r.queues(c.op)}
+	if c.op == Express && r.s.bankDebits {
+		o.Budget = min(o.Budget, r.sizing.Gate().Attainable(installedDebitObjective))
+	}
 	if who.stream >= firstPartner && who.stream < inquiryStream {
 		o.Partner = uint32(who.stream)
 	}

@@ -47,7 +47,8 @@ type Scenario struct {
 	// Misweighed multiplies the weights that the gate is told; 0 counts as 1.
 	Misweighed [Operations]float64
 
-	rush *rush // see Rushes
+	rush       *rush // see Rushes
+	bankDebits bool  // express debits have the time limits of a real bank
 }
 
 // Weather is a change of the core or of the network before it. It holds until the next one.

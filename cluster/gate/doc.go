@@ -22,7 +22,7 @@
 //
 // # Which call is next
 //
-// A free seat is taken at once if a waiting call may use it. The gate chooses
+// A free seat is taken at once if a waiting call may use it, unless calls are paced (see below). The gate chooses
 //
 //  1. the best class that holds less than its guaranteed share of the seats or, if there is none, the best class;
 //  2. in that class, the best customer tier, except that every waiting tier has one turn in ten;
@@ -90,11 +90,14 @@
 // A core that suddenly does much less shows that within a second. A probe window with fewer calls then tells whether it
 // has merely lost capacity, which leaves the limit where it is, or has a new knee.
 //
-// Very slow calls cost a third of the seats, but only while that makes them faster. If it does not, the answers are merely
-// delayed, and the search climbs, even past a ceiling that was derived from a shorter latency (SetDerivedCeiling).
+// Very slow calls cost a third of the seats, but only while that makes them faster. If it does not, or if all answers are
+// equally late, they are merely delayed. The limit then climbs, even past a ceiling that was derived from a shorter latency
+// (SetDerivedCeiling), and calls are paced: their starts are spread over the delay.
 //
 // With a stated capacity, the search starts at the seats which that needs at the core's usual latency (ExpectLimit), and
-// goes back if calls take twice as long.
+// goes back if calls take twice as long. A distant core gets seven tenths of them, until it has borne a burst of calls.
+//
+// Each of these rules returns a change with a reason. adjustLimit has their order, and setLimit alone applies them.
 //
 // bench/sim runs the search against cores of many shapes.
 //
@@ -104,9 +107,10 @@
 //	queue*.go               priorities and fair queueing among tiers and partners
 //	load_shedding*.go       which calls are refused, and their RetryAfter
 //	latency_estimate.go     how long calls take
+//	pacing.go               how starts are spread while answers are delayed
 //	usage.go                totals of seat time and work
 //	concurrency_limit.go    the limit in force
-//	limit_*.go              the search for the concurrency limit; begin with limit_search.go
+//	limit_*.go              the search for the concurrency limit; begin with limit_rules.go
 //	waiting_room*.go        how many customers may begin, and how long the others wait
 //
 // # Reading on

@@ -319,7 +319,7 @@ func (o *observer) judgeState() {
 	if s.Taken != all || s.Queued != count {
 		o.t.Fatalf("SeatsAreExact: the gate counts %d inside and %d waiting, there are %d and %d", s.Taken, s.Queued, all, count)
 	}
-	idle := shared < o.limit && (!s.Stalled || o.mayTry(count == ofResolve+inquiries)) && (count > ofResolve || o.lent(resolve))
+	idle := shared < o.limit && !o.g.paced() && (!s.Stalled || o.mayTry(count == ofResolve+inquiries)) && (count > ofResolve || o.lent(resolve))
 	if !o.breaker && count > 0 && (idle || ofResolve > 0 && resolve < ResolveSeats) {
 		o.t.Fatalf("WorkConservation: %d wait while %d of %d seats are taken", count, shared, o.limit)
 	}

@@ -44,9 +44,11 @@ func (s *limitSearch) cutIfSlow(m measurement) limitChange {
 		// No comparison can undo this cut, since time-outs all take equally long. It leaves what the core answers in half that time.
 		answered := t.answers * float64(s.timeout/2) / float64(t.until-t.from)
 		s.cut = seatCut{}
-		s.raise.overloaded(s.last)
+		s.overloaded()
+		s.slowStart.failed = true
 		return limitChange{kind: capAt, seats: max(min(seats, int(answered)), searchMin), reason: limitTimeouts}
-	case verySlow && s.slowness > cutAgain*s.futile:
+	case verySlow && s.slowStart.seats == 0 && s.slowness > cutAgain*max(s.futile, float64(s.delay.usual)):
+		seats = min(seats, max(int(cutKeeps*math.Exp(m.sample.calls)), searchMin)) // pacing may have left seats empty
 		s.cut = seatCut{seats: seats, before: m.sample, at: s.last}
 		return limitChange{kind: capAt, seats: seats, reason: limitSlowCalls}
 	}

@@ -89,7 +89,7 @@ func TestAnswerDelay_DebitsThatFitTheirBudgetsGetSeats(t *testing.T) {
 	}
 	f(5*time.Second, 360, 420)
 	f(3500*time.Millisecond, 360, 420)
-	f(2*time.Second, 0, 100)
+	f(2*time.Second, 0, 300) // half of the seats are given without a test
 }
 
 func TestAnswerDelay_EndsOnlyIfManyAnswersAreEarly(t *testing.T) {
@@ -109,7 +109,8 @@ func TestAnswerDelay_EndsOnlyIfManyAnswersAreEarly(t *testing.T) {
 	}
 	f(50*time.Millisecond, 2, true)
 	f(50*time.Millisecond, 5, false)
-	f(time.Second, 1, false) // a core that is always so slow has no delay
+	f(800*time.Millisecond, 1, false) // a core that is always about so slow has no delay
+	f(time.Second, 1, true)           // unless it is distant
 }
 
 func TestAnswerDelay_QuickDeclinesDoNotEndIt(t *testing.T) {

@@ -13,7 +13,7 @@ const (
 	delaySlack   = 1.3 // calls that take up to this multiple of the delay have not been slowed down by load
 )
 
-// answerDelay is an unusually long time within which no call is answered. For so long, the search cannot see what a limit does.
+// answerDelay is a long time within which no call is answered. For so long, the search cannot see what a limit does.
 //
 // When a delay ends, the seats of the calls on their way pass to calls inside the core. A probe window would not show that:
 // by its end, calls take as long as before, now because the core is overloaded. Only the first answers are early.
@@ -26,6 +26,9 @@ type answerDelay struct {
 
 // shownBy reports whether the shortest call of a probe window was delayed.
 func (d *answerDelay) shownBy(t *probeWindow) bool {
+	if d.usual >= distantFrom {
+		return t.shortest >= d.usual*2/3
+	}
 	return t.shortest >= max(delayMin, delayUnusual*d.usual)
 }
 

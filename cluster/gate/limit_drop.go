@@ -81,7 +81,7 @@ func (s *limitSearch) followDrop(ceiling *ceilings) limitChange {
 		return limitChange{}
 	}
 	s.slowness = math.Exp(r.slowness())
-	s.raise.overloaded(s.last)
+	s.overloaded()
 	s.learn(r)
 	c := s.choose(s.best, r, true, ceiling)
 	c.reason = limitDrop

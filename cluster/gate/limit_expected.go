@@ -33,6 +33,7 @@ type expectation struct {
 // ExpectLimit tells a gate with an adaptive limit that the core should take so many calls at once, and answer each after
 // latency; 0 seats takes that back. A lower limit is raised at once if the news outdates what the search has found, and otherwise
 // after five minutes in which seats were left over. The ceiling still applies, and load can lower the limit again.
+// From a latency of a second on, more than 32 seats are given in full only after a test of the core.
 func (g *Gate) ExpectLimit(now Time, seats int, latency time.Duration, atOnce bool, out []Decision) []Decision {
 	out = g.pass(now, out)
 	if !g.search.enabled || latency <= 0 {
@@ -53,12 +54,13 @@ func (g *Gate) ExpectLimit(now Time, seats int, latency time.Duration, atOnce bo
 		g.search.setLimit(g.restartExpecting(max(x.seats, int(x.shown), searchStart), limitExpected))
 	}
 	g.adjustToExpectation()
-	g.limit.request(g.search.allowed() + g.lost)
+	g.search.recordMove()
+	g.limit.request(g.search.seats + g.lost)
 	return g.fill(out)
 }
 
-// expectedSeats returns the expected limit under the ceiling.
-func (g *Gate) expectedSeats() int { return min(g.expected.seats, g.limit.ceiling) }
+// expectedSeats returns the expected limit under the ceiling and distantCap.
+func (g *Gate) expectedSeats() int { return min(g.expected.seats, g.limit.ceiling, g.distantCap()) }
 
 // raiseToExpected restarts a lower search at the expected limit when that is due.
 func (g *Gate) raiseToExpected() limitChange {
@@ -75,7 +77,7 @@ func (g *Gate) raiseToExpected() limitChange {
 	x.shown = 0
 	x.from = g.now
 	x.done = g.done
-	return g.restartExpecting(seats, limitExpected)
+	return g.withDistantReason(g.restartExpecting(seats, limitExpected))
 }
 
 // countWork ends an interval when that is due. done is Gate.done.
@@ -113,7 +115,8 @@ func (g *Gate) floorIfUnloaded() limitChange {
 	if !x.unloaded {
 		return limitChange{}
 	}
-	return limitChange{kind: floorAt, seats: min(int(unloadedRoom*x.used), g.expectedSeats()), reason: limitUnloaded}
+	seats := min(int(unloadedRoom*x.used), g.expectedSeats())
+	return g.withDistantReason(limitChange{kind: floorAt, seats: seats, reason: limitUnloaded})
 }
 
 // hasRoom reports whether a seat is free in a core that load has not slowed down. A refusal would then make no call faster.

@@ -30,7 +30,6 @@ const (
 type probeWindow struct {
 	number      uint32        // which its calls bear; 0: there is no probe window
 	from, until Time          // when it took calls; until is 0 while it does
-	seatsBefore int           // the limit when it opened
 	wanted      time.Duration // the part of that time in which every seat was taken or a call waited
 	answers     float64       // of all calls in that time
 	slow        float64       // those of them that took more than slowBudget of their budgets

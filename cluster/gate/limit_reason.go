@@ -1,5 +1,7 @@
 package gate
 
+import "cmp"
+
 // LimitReason names the rule that has moved an adaptive limit. Metrics, logs and the status use the same word for it.
 type LimitReason uint8
 
@@ -17,6 +19,7 @@ const (
 	limitExpected                             // the stated capacity needs so many seats
 	limitExpectationFailed                    // the core slowed down under the expected limit
 	limitUnloaded                             // the core is as fast as without load, and uses nearly so many
+	limitDistant                              // the core is far away, and has not shown that it bears more calls
 
 	// LimitReasons is the number of reasons.
 	LimitReasons = iota
@@ -25,7 +28,7 @@ const (
 func (r LimitReason) String() string {
 	names := [LimitReasons]string{
 		"start", "throughput", "ceiling", "unused", "drop", "slow-calls", "timeouts", "cut-undone", "delay", "delay-ended",
-		"expected", "expectation-failed", "unloaded",
+		"expected", "expectation-failed", "unloaded", "distant",
 	}
 	if int(r) < len(names) {
 		return names[r]
@@ -46,16 +49,25 @@ type LimitMove struct {
 // LimitMoves tells why an adaptive limit has moved. The limits that are tried around the best one are no moves.
 type LimitMoves struct {
 	Last      LimitMove
-	LastLarge LimitMove            // by a factor of 1.4 or more; zero if there was none
+	LastLarge LimitMove            // all moves since the one before, once they add up to a factor of 1.4; with the last one's reason
 	Counts    [LimitReasons]uint64 // since the gate was made
 }
 
-func (m *LimitMoves) record(move LimitMove) {
+// recordMove records what the rules have done together. A change that a later rule has overruled is no move.
+func (s *limitSearch) recordMove() {
+	m := &s.moves
+	if s.best == m.Last.To {
+		return
+	}
+	move := LimitMove{At: s.last, From: m.Last.To, To: s.best, Reason: s.reason}
 	m.Last = move
 	m.Counts[move.Reason]++
+	move.From = cmp.Or(s.largeFrom, move.To)
+	s.largeFrom = move.From
 	smaller := float64(min(move.From, move.To))
 	larger := float64(max(move.From, move.To))
-	if smaller > 0 && larger >= largeMove*smaller {
+	if larger >= largeMove*smaller {
+		s.largeFrom = move.To
 		m.LastLarge = move
 	}
 }

@@ -39,7 +39,7 @@ const (
 // adjustLimit asks the rules, in this order. Each sees the limit that the earlier ones have left, and can overrule them.
 func (g *Gate) adjustLimit() {
 	s := &g.search
-	switch halted := g.halted(); {
+	switch halted := g.unmeasurable(); {
 	case halted != s.paused:
 		s.setLimit(s.pauseOrResume(halted))
 	case !halted:
@@ -56,12 +56,15 @@ func (g *Gate) adjustLimit() {
 			s.closed = probeWindow{}
 		}
 		s.setLimit(s.closeWindow())
+		s.setLimit(g.floorIfDelayed())
 	}
 	s.setLimit(s.judgeCutFrom(g.oldestGrant()))
 	g.limit.cap(s.ceilingInForce(&g.ceiling))
+	s.setLimit(g.testBurst())
 	if g.expected.seats > 0 {
 		g.adjustToExpectation()
 	}
+	s.recordMove()
 }
 
 // adjustToExpectation asks the last rules. ExpectLimit does so too, since its news must not wait.
@@ -71,6 +74,7 @@ func (g *Gate) adjustToExpectation() {
 	g.expected.countWork(g.now, g.done)
 	s.setLimit(g.takeExpectedBack())
 	s.setLimit(g.floorIfUnloaded())
+	s.setLimit(g.capIfDistant())
 }
 
 // setLimit is the only function that writes the search's limits.
@@ -101,11 +105,11 @@ func (s *limitSearch) setLimit(c limitChange) {
 		s.drops.restart(s.last, s.inFlightNs)
 	}
 	if c.window != keepWindows {
-		s.open = probeWindow{number: s.nextWindow(), from: s.last, seatsBefore: s.allowed()}
+		s.open = probeWindow{number: s.nextWindow(), from: s.last}
 		s.seats = s.nextSeats
 	}
 	if s.best != was {
-		s.moves.record(LimitMove{At: s.last, From: was, To: s.best, Reason: c.reason})
+		s.reason = c.reason
 	}
 }
 

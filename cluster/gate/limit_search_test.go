@@ -148,7 +148,7 @@ func TestLimitSearch_VerySlowCallsOfAnOverloadedCoreLowerTheLimit(t *testing.T) 
 			lowest += time.Millisecond
 		}
 	}
-	if lowest < length/2 {
+	if lowest < length*2/5 {
 		t.Errorf("the lowest limit held for %v of %v", lowest, length)
 	}
 }

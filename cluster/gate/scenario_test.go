@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -39,6 +40,7 @@ type scenario struct {
 	g    *Gate
 	now  Time
 	said strings.Builder
+	core queueingCore
 }
 
 // run executes one command:
@@ -50,6 +52,9 @@ type scenario struct {
 //	occupy 1 confirm granted=-3s
 //	limit 3 | ceiling 3 | breaker on | breaker off | plan inquiry sign-in | plan
 //	saturate 30s servers=20                keep all seats taken; each server takes 40 ms for a call
+//	state-capacity 60 latency=100ms        what the leader tells the gate about a stated core
+//	core servers=6 [work=100ms] [delay=2s] [thrashes=20]      see queueingCore; calls inside stay
+//	load 10s rate=100                      so many confirmations come each second; prints the large moves of the limit
 //	state | wait confirm | level confirm | next
 func (s *scenario) run(f []string) {
 	options := map[string]string{}
@@ -78,6 +83,19 @@ func (s *scenario) run(f []string) {
 	case "saturate":
 		s.now = saturate(s.g, s.now, s.now+s.duration(f[1]), time.Minute, s.number(options["servers"]))
 		fmt.Fprintln(&s.said, "limit", s.g.Snapshot().Limit)
+	case "state-capacity":
+		capacity, latency := s.fraction(f[1]), s.duration(options["latency"])
+		needed := int(capacity * latency.Seconds())
+		s.g.SetDerivedCeiling(s.now, max(needed*3/2, DefaultLimit), CeilingMax, capacity, nil)
+		s.g.ExpectLimit(s.now, needed, latency, true, nil)
+		fmt.Fprintf(&s.said, "limit %d, %v\n", s.g.Snapshot().Limit, s.g.Snapshot().Moves.Last.Reason)
+	case "core":
+		s.core.servers = s.number(options["servers"])
+		s.core.work = s.duration(cmp.Or(options["work"], "100ms"))
+		s.core.delay = s.duration(cmp.Or(options["delay"], "0s"))
+		s.core.thrashes = s.number(cmp.Or(options["thrashes"], "0"))
+	case "load":
+		s.load(s.duration(f[1]), time.Second/Time(s.number(options["rate"])))
 	case "occupy":
 		s.each(f[1], func(t Ticket) {
 			if !s.g.Occupy(s.now, t, s.class(f[2]), 1, s.duration(options["granted"])) {
@@ -214,6 +232,7 @@ func (s *scenario) build(options map[string]string) {
 		s.t.Fatal(err)
 	}
 	s.g, s.now = New(c), 0
+	s.core = queueingCore{}
 }
 
 func (s *scenario) offer(t Ticket, class Class, options map[string]string) Offer {

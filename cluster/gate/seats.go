@@ -30,7 +30,7 @@ func (g *Gate) seats() int {
 // Otherwise calls that the core has lost would fill the seats until the core timeout, and the gate could not notice that
 // the core is back.
 func (g *Gate) free() bool {
-	return g.shared() < g.limit.seats() && (!g.stalled || g.probes < g.limit.probing() && g.now >= g.probeAt())
+	return g.shared() < g.limit.seats() && !g.paced() && (!g.stalled || g.probes < g.limit.probing() && g.now >= g.probeAt())
 }
 
 // probeAt returns when the next probe may start, if not all are inside. When the last one started, the core had been
@@ -150,6 +150,7 @@ func (g *Gate) start(slot int32, owed bool, out []Decision) []Decision {
 	g.seat(slot, g.now)
 	if g.search.enabled {
 		g.search.starts(e)
+		g.pace(e.cost)
 	}
 	g.counts[e.class][Admitted]++
 	g.overloads[e.class].decided(g.now, false)

@@ -56,7 +56,7 @@ func TestUnloadedLatency_ForgetsAFreakAndIgnoresLoad(t *testing.T) {
 
 func TestController_StartsAtTheStatedCapacityUnlessTheCoreHasProvedSmaller(t *testing.T) {
 	config := Config{Gate: gate.Config{Seek: true, Ceiling: 64}, AutoLimit: true, AutoCeiling: true}
-	stated := Policy{Capacity: 200}
+	stated := Policy{Capacity: 400}
 	f := func(was Inherited, then Policy, wantLimit int) {
 		t.Helper()
 		c := New(config, stated, was)
@@ -67,7 +67,8 @@ func TestController_StartsAtTheStatedCapacityUnlessTheCoreHasProvedSmaller(t *te
 		}
 	}
 	f(Inherited{}, stated, 8)
-	f(Inherited{Latency: time.Second}, stated, 200)
-	f(Inherited{Latency: time.Second, Limit: 50}, stated, 45)
-	f(Inherited{Latency: time.Second, Limit: 50}, Policy{Capacity: 100}, 100)
+	f(Inherited{Latency: time.Second / 2}, stated, 200)
+	f(Inherited{Latency: time.Second}, stated, 280) // a distant core
+	f(Inherited{Latency: time.Second / 2, Limit: 50}, stated, 45)
+	f(Inherited{Latency: time.Second / 2, Limit: 50}, Policy{Capacity: 200}, 100)
 }
