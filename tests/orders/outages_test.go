@@ -20,6 +20,7 @@ var outageActs = map[string]func(*bank){
 	"outage:expiry":     (*bank).outlastPayments,
 	"outage:new-leader": (*bank).crashInOutage,
 	"outage:end":        (*bank).endOutage,
+	"slow-core:debit":   (*bank).debitInSlowCore,
 }
 
 // outageLifetime lets the payments of an outage expire within confirm-wait.
@@ -39,7 +40,7 @@ func drawOutage(random *rand.Rand, number int) []string {
 	steps := []string{"outage:begin", quick[random.IntN(len(quick))], quick[random.IntN(len(quick))]}
 	others := [][]string{nil, {"outage:expiry"}, nil, {"outage:new-leader"}}
 	steps = append(steps, others[number%len(others)]...)
-	return append(steps, "outage:end", "come-back:look", "come-back:confirm")
+	return append(steps, "outage:end", "come-back:look", "come-back:confirm", "slow-core:debit", "debit:again")
 }
 
 // confirmInOutage takes the core away from customers who are about to confirm.
@@ -105,6 +106,19 @@ func (b *bank) endOutage() {
 			s.answered(q.key, status)
 		}
 	})
+}
+
+// debitInSlowCore sends a debit for every sequence while the core's answers are late. Some are refused, and some wait for seconds.
+func (b *bank) debitInSlowCore() {
+	b.Faults(`{"extraLatencyMillis":4000}`)
+	var debits sync.WaitGroup
+	b.each(func(s *sequence) {
+		s.lastDebit = debit{s.newKey(small), s.newest(mandate)}
+		debits.Go(func() { s.sendDebit(s.lastDebit, s.certificate()) })
+		time.Sleep(250 * time.Millisecond)
+	})
+	debits.Wait()
+	b.Faults(`{}`)
 }
 
 // comeBack reports whether the payment of the outage is paid: without the customer, or by confirming it again.
