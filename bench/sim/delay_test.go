@@ -30,7 +30,7 @@ func debits(core congestion.Model, capacity float64, changes ...Weather) Scenari
 	_, peak := core.Knee()
 	const share = 1e-6 // of all other work
 	return Scenario{
-		Name: "debits", Core: core, Scale: peak / capacity / congestion.ExpressMean.Seconds(), Stated: capacity, Length: 3 * time.Minute, Weather: changes,
+		Name: "debits", Core: core, Scale: peak / capacity / congestion.ExpressMean.Seconds(), Stated: capacity, Length: 4 * time.Minute, Weather: changes,
 		Times: share, Bulk: 1, Flood: []Surge{{Until: lengthMax, Factor: 0.5 * partners / expressShare / share}}, Habits: Habits{Tries: 1}, bankDebits: true,
 	}
 }
@@ -88,24 +88,41 @@ func TestDelay_DebitsSoonGetThroughAgain(t *testing.T) {
 	f := func(capacity float64, delay, within time.Duration) {
 		t.Helper()
 		for _, core := range []congestion.Model{pool(), narrow(), convoying()} {
-			for _, seed := range sample(1, tuningSeeds(4)...) {
-				r, err := prepare(debits(core, capacity, delayed(delay)), Installed(), seed)
-				if err != nil {
-					t.Fatal(err)
-				}
-				r.goOn(changeAt + within)
-				ended := &r.result.Outcomes[firstPartner]
-				clear(ended[:])
-				r.goOn(time.Minute)
-				if failed := ended[Late] + ended[Refused] + ended[Abandoned]; 100*failed >= ended[Completed] {
-					t.Errorf("%+v, seed %d: %d debits failed, and %d settled", core, seed, failed, ended[Completed])
-				}
-			}
+			wantDebitsSettled(t, debits(core, capacity, delayed(delay)), within)
 		}
 	}
 	for _, capacity := range []float64{statedRate, 300} {
 		f(capacity, 2*time.Second, 15*time.Second)
 		f(capacity, 4*time.Second, 30*time.Second)
+	}
+}
+
+func TestDelay_DebitsGetThroughAfterItHasGrown(t *testing.T) {
+	t.Parallel()
+	for _, growsFor := range []time.Duration{4 * time.Second, 8 * time.Second, 20 * time.Second} {
+		var steps []Weather
+		for i := range time.Duration(41) {
+			steps = append(steps, Weather{At: changeAt + i*growsFor/40, Capacity: 1, Delay: i * 100 * time.Millisecond})
+		}
+		wantDebitsSettled(t, debits(pool(), statedRate, steps...), growsFor+90*time.Second)
+	}
+}
+
+// wantDebitsSettled wants 99 % of a minute's debits to settle, from some time after changeAt.
+func wantDebitsSettled(t *testing.T, s Scenario, after time.Duration) {
+	t.Helper()
+	for _, seed := range sample(1, tuningSeeds(4)...) {
+		r, err := prepare(s, Installed(), seed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.goOn(changeAt + after)
+		ended := &r.result.Outcomes[firstPartner]
+		clear(ended[:])
+		r.goOn(time.Minute)
+		if failed := ended[Late] + ended[Refused] + ended[Abandoned]; 100*failed >= ended[Completed] {
+			t.Errorf("%+v, seed %d: %d debits failed, and %d settled", s.Core, seed, failed, ended[Completed])
+		}
 	}
 }
 

@@ -88,6 +88,7 @@ func (s *limitSearch) undoCut(r sample, ceiling *ceilings) limitChange {
 		// What was learnt is about a core without this delay, whose knee lay far lower.
 		s.drops = dropDetector{delay: s.delay.length}
 		s.raise = ceilingRaise{}
+		s.slowStart.rebase(s.delay.length)
 		s.posterior.begin(ceiling.needed(s.futile))
 		s.learn(before)
 		s.learn(r)

@@ -91,6 +91,7 @@ func (g *Gate) testBurst() limitChange {
 			b.phase = awaiting
 			b.since = g.now
 			b.unsent = b.calls
+			g.search.slowStart = slowStart{undelayed: g.now + pollEvery} // the burst's answers show no delay
 		}
 	case awaiting:
 		switch {

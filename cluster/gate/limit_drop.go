@@ -84,7 +84,9 @@ func (s *limitSearch) followDrop(ceiling *ceilings) limitChange {
 	s.overloaded()
 	s.learn(r)
 	c := s.choose(s.best, r, true, ceiling)
-	c.reason = limitDrop
+	if c.seats < s.best {
+		c.reason = limitDrop
+	}
 	c.window = discardWindows
 	return c
 }

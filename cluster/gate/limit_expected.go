@@ -122,7 +122,8 @@ func (g *Gate) floorIfUnloaded() limitChange {
 // hasRoom reports whether a seat is free in a core that load has not slowed down. A refusal would then make no call faster.
 func (g *Gate) hasRoom() bool {
 	unloaded := g.expected.unloaded || g.search.delay.explains(g.estimate.stretch)
-	return unloaded && !g.stalled && !g.wanted()
+	fewest := g.search.seats == searchMin // half of these seats would never give a sample
+	return (unloaded || fewest) && !g.stalled && !g.wanted()
 }
 
 func (g *Gate) restartExpecting(seats int, reason LimitReason) limitChange {

@@ -19,7 +19,7 @@ type slowStart struct {
 	inside    int           // calls inside at their first answer
 	prompt    int           // their prompt answers, less the others
 	seats     int           // that these have earned
-	failed    bool          // calls have timed out, so they earn none
+	failed    bool          // more calls took longer, or timed out, so they earn none
 }
 
 // see counts an approved debit. usual is the unloaded latency.
@@ -49,6 +49,13 @@ func (w *slowStart) delay() time.Duration {
 	return w.shortest
 }
 
+// rebase begins anew if a cut has proved a longer delay.
+func (w *slowStart) rebase(delay time.Duration) {
+	if float64(delay) > delaySlack*float64(w.shortest) {
+		*w = slowStart{undelayed: w.undelayed}
+	}
+}
+
 // floorIfDelayed adds a seat for each prompt answer, up to beyondUse of the stated capacity. The seats from before the delay
 // count only as far as prompt answers bear them out.
 func (g *Gate) floorIfDelayed() limitChange {
@@ -67,8 +74,9 @@ func (g *Gate) floorIfDelayed() limitChange {
 	if raise := &g.search.raise; w.seats > c.seats {
 		raise.seats = max(raise.seats, w.seats)
 	}
-	if was > 0 && w.seats == 0 { // a queue that was still growing looks like more work done
-		return limitChange{window: discardWindows}
+	if was > 0 && w.seats == 0 {
+		w.failed = w.failed || g.shared() > w.inside
+		return limitChange{window: discardWindows} // a queue that was still growing looks like more work done
 	}
 	return limitChange{kind: floorAt, seats: w.seats, reason: limitDelay}
 }
@@ -85,5 +93,9 @@ func (g *Gate) delay() time.Duration {
 // Attainable returns the budget for a call that should be answered within objective. It is longer while the core's answers
 // are delayed, because refusals would then make no call faster.
 func (g *Gate) Attainable(objective time.Duration) time.Duration {
-	return max(objective, Time(attainableDelays*float64(g.delay())))
+	delay := float64(g.delay())
+	if g.search.slowStart.shortest > 0 { // the delay may have grown since
+		delay = max(delay, g.estimate.stretch)
+	}
+	return max(objective, Time(attainableDelays*delay))
 }

@@ -45,7 +45,8 @@ type Level struct {
 // it. One call in seven is slower than that. A stricter test would do harm if the core has become slow: it would refuse
 // every confirmation, which has a budget of two seconds, and give all seats to debits, which have five. While at most
 // half of the seats are taken there is no test, so that a gate with wrong estimates can still learn better ones.
-// Nor is there one while a seat is free and the core is as fast as ExpectLimit was told, or its answers are merely delayed.
+// Nor is there one while a seat is free and the core is as fast as ExpectLimit was told, or its answers are merely delayed,
+// or the search is at its lowest limit.
 //
 // A customer who was let in is not tested, and also waits for a core that is down or cannot be reached, unless that has
 // already lasted for longer than the budget. The room bounds how many such customers wait, since it calls fewer while they do.
