@@ -99,7 +99,7 @@ func (g *Gate) testBurst() limitChange {
 			*b = burstTest{passed: b.passed, due: g.now + burstAgainAfter}
 		case !overdue && b.approved >= b.calls/2:
 			*b = burstTest{passed: g.expected.seats}
-			return g.restartExpecting(g.expected.seats, limitExpected)
+			return g.restartExpecting(max(g.expected.seats, g.search.best), limitExpected)
 		}
 	}
 	return limitChange{}

@@ -96,3 +96,18 @@ func TestAttainable_GrowsOnlyWhileAnswersAreDelayed(t *testing.T) {
 		f(800*time.Millisecond, objective)
 	}
 }
+
+func TestSlowStart_TakesNoOverloadOfADistantCoreForADelay(t *testing.T) {
+	f := func(growth, want time.Duration) {
+		t.Helper()
+		var w slowStart
+		for i := range time.Duration(100) {
+			w.see(i, 3200*time.Millisecond+i*growth, 2600*time.Millisecond, 100)
+		}
+		if got := w.delay(); got != want {
+			t.Errorf("each call takes %v longer: a delay of %v, want %v", growth, got, want)
+		}
+	}
+	f(0, 3200*time.Millisecond)
+	f(30*time.Millisecond, 0)
+}

@@ -39,10 +39,10 @@ const (
 // adjustLimit asks the rules, in this order. Each sees the limit that the earlier ones have left, and can overrule them.
 func (g *Gate) adjustLimit() {
 	s := &g.search
-	switch halted := g.unmeasurable(); {
-	case halted != s.paused:
-		s.setLimit(s.pauseOrResume(halted))
-	case !halted:
+	switch pause := g.unmeasurable(); {
+	case pause != s.paused:
+		s.setLimit(s.pauseOrResume(pause))
+	case !pause:
 		s.notePoll()
 		s.setLimit(s.restartAfterDelay(&g.ceiling))
 		s.setLimit(s.followDrop(&g.ceiling))

@@ -4,7 +4,7 @@ import "time"
 
 // Constants of slowStart, tuned in simulation (bench/sim).
 const (
-	promptSlack  = 1.15 // an answer is prompt if its time is within this factor of the shortest, plus the usual latency
+	promptSlack  = 1.15 // an answer is prompt if its time is within this factor of the shortest
 	promptNeeded = 3    // fewer prompt answers show no delay
 	promptMost   = 2    // multiple of the calls inside up to which they earn seats
 	// attainableDelays is the budget that a delayed call needs to pass load shedding after the longest wait, in delays.
@@ -32,7 +32,8 @@ func (w *slowStart) see(granted Time, elapsed, usual time.Duration, inside int) 
 		w.shortest = elapsed
 		w.inside = inside
 	default:
-		if float64(max(elapsed, w.shortest)-usual) > promptSlack*float64(min(elapsed, w.shortest)) {
+		spread := min(usual, delayMin) // of the work itself; the rest of a long latency is the way
+		if float64(max(elapsed, w.shortest)-spread) > promptSlack*float64(min(elapsed, w.shortest)) {
 			w.prompt = max(w.prompt-1, 0)
 		} else if w.prompt < promptMost*inside {
 			w.prompt++
