@@ -125,9 +125,14 @@ func TestFairLine_ThoseWhoStayInALongLaneAreNotTakenForLeavers(t *testing.T) {
 			r.join(t, saleLane, 1, true)
 			time.Sleep(time.Duration(rng.ExpFloat64() * float64(10*time.Millisecond)))
 		}
-		before := r.nodes[0].Line().Waiting
+		// The published line may still lack the last who joined.
+		calledSoFar := func() (n uint64) {
+			r.nodes[0].log.View(func(m *journal.Machine) { n = m.Line().Called })
+			return n
+		}
+		before := calledSoFar()
 		time.Sleep(10 * time.Second)
-		if called := before - r.nodes[0].Line().Waiting; called < 85 || called > 110 {
+		if called := calledSoFar() - before; called < 85 || called > 110 {
 			t.Errorf("%d were called in 10 s, and ten a second can be served", called)
 		}
 	})
