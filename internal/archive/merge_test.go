@@ -45,6 +45,11 @@ func TestClosedDayHasFewFiles(t *testing.T) {
 	c := b.start(t, a, true)
 	for range 24 {
 		c.parts(t, 3)
+		// Events are copied apart from the log. After one slow write, an hour would have no part of its own.
+		eventually(t, "the hour's events", func() bool {
+			last, err := a.lastPart(t.Context(), c.writer.generation.file(eventsName))
+			return err == nil && last.last == b.LogPosition().Applied
+		})
 		b.pass(time.Hour)
 	}
 	b.pass(time.Hour)
