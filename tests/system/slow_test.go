@@ -3,6 +3,7 @@
 package system
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -168,6 +169,25 @@ func TestStandby_FailuresOfWorkerAndLeader(t *testing.T) {
 	})
 }
 
+// mostInFlight returns the most calls that the core reports while load runs.
+func (b distantCore) mostInFlight(load func()) (most int) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		load()
+	}()
+	for {
+		select {
+		case <-done:
+			return most
+		case <-time.After(100 * time.Millisecond):
+		}
+		var status struct{ InFlight int }
+		must(b.T, json.Unmarshal(b.Send(http.MethodGet, b.Demo.Core.Admin+"/status", ""), &status))
+		most = max(most, status.InFlight)
+	}
+}
+
 func TestSeats_LateAnswersPassADerivedCeilingOnly(t *testing.T) {
 	f := func(name, seats string, passes bool, flags ...string) {
 		t.Run(name, func(t *testing.T) {
@@ -177,9 +197,14 @@ func TestSeats_LateAnswersPassADerivedCeilingOnly(t *testing.T) {
 				b.debitAt(39, 5*39)
 				b.Faults(`{"extraLatencyMillis":1400}`)
 				b.debitAt(39, 45*39)
-				// They need 86 seats, and 72 carry five sixths of them.
-				if refused := b.debitAt(39, 500); (refused < 40) != passes || refused > 125 {
-					b.T.Errorf("%d of 500 debits were refused", refused)
+				// They need 86 seats, and 72 carry five sixths of them. Refusals begin when the queue has filled, after some 400.
+				refused := 0
+				inFlight := b.mostInFlight(func() { refused = b.debitAt(39, 1500) })
+				if (inFlight > 72) != passes {
+					b.T.Errorf("the core had up to %d calls at once", inFlight)
+				}
+				if (refused < 120) != passes || refused > 375 {
+					b.T.Errorf("%d of 1500 debits were refused", refused)
 				}
 				b.says(0, "policy show", "at most 72 calls") // the stored latency is still that without load
 			}, flags...)
