@@ -175,6 +175,10 @@ func (m *Machine) Requests(now Millis) (all []Request) {
 // decideRequest applies the command of a request, or drops it. If that command is refused now, so is the approval, with
 // the same verdict, and the request stays.
 func (m *Machine) decideRequest(c *command.DecideRequest, out *Result) {
+	if c.GetWithdraw() && m.version >= VersionRevisions {
+		m.withdrawApproval(c, out)
+		return
+	}
 	var r Request
 	for _, waiting := range m.waiting() {
 		if waiting.Number == c.GetNumber() {
@@ -195,9 +199,13 @@ func (m *Machine) decideRequest(c *command.DecideRequest, out *Result) {
 		m.rowOf(r.Command).apply(m, r.signedBy(m.approver), out)
 		m.approver = ""
 	}
-	if out.Verdict == Done {
-		m.withdraw(&r)
-		m.audit(Act{Verb: verb, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: requestDetail(r.Number, r.Verb)})
+	if out.Verdict != Done {
+		return
+	}
+	m.withdraw(&r)
+	m.audit(Act{Verb: verb, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: requestDetail(r.Number, r.Verb)})
+	if allow := r.Command.GetAllowWidening(); allow != nil && !c.Approve && m.version >= VersionRevisions {
+		m.rejectList(allow.Digest)
 	}
 }
 
@@ -212,15 +220,24 @@ func (m *Machine) setApprovalRule(c *command.SetApprovalRule, out *Result) {
 	if !c.On {
 		rule, act.Verb = ApprovalOff, VerbApprovalOff
 	}
-	imports := c.On && c.Imports && m.version >= VersionDecisions && !m.ImportsNeedApproval()
-	if o.Rule == rule && !imports || c.Operator == "" && o.Rule != ApprovalUnset || !c.On && o.Guarded(m.now) && m.awaitApproval(&act, out) {
+	addsImports := c.On && c.Imports && m.version >= VersionDecisions && !m.ImportsNeedApproval()
+	addsNewRecords := c.On && c.NewRecords && m.version >= VersionRevisions && !m.NewRecordsNeedApproval()
+	unchanged := o.Rule == rule && !addsImports && !addsNewRecords
+	flagOverruled := c.Operator == "" && o.Rule != ApprovalUnset
+	if unchanged || flagOverruled {
 		return
 	}
-	if imports {
-		m.needs(VersionDecisions)
-		m.set([]byte{keyWidening}, nil)
+	if !c.On && o.Guarded(m.now) && m.awaitApproval(&act, out) {
+		return
+	}
+	switch {
+	case addsNewRecords:
+		m.requireImportApproval(true)
+		act.Detail = "imports and new records too"
+	case addsImports:
+		m.requireImportApproval(false)
 		act.Detail = "imports too"
-	} else if !c.On && m.ImportsNeedApproval() {
+	case !c.On && m.ImportsNeedApproval():
 		m.delete([]byte{keyWidening})
 	}
 	if o.Rule != rule {

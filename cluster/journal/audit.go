@@ -63,15 +63,21 @@ func auditEventOf(lever Lever, verb string, from uint32, wish *Wish) Act {
 // audit adds an event to the audit log. Readers may hold a part of the slice, so existing entries are never modified: the
 // slice only grows at its end and is cut at its beginning.
 func (m *Machine) audit(a Act) {
-	a.Number, a.At = max(a.Number, m.lastRestore().floor*floorFast+1), m.now
-	if n := len(m.auditLog); n > 0 {
-		a.Number = max(a.Number, m.auditLog[n-1].Number+1)
-	}
+	a.Number = max(a.Number, m.lastRestore().floor*floorFast+1, m.lastAct()+1)
+	a.At = m.now
 	m.emitAct(&a)
 	m.auditLog = append(m.auditLog, a)
 	if most := max(m.limits.Acts, 1); len(m.auditLog) > most {
 		m.auditLog = m.auditLog[len(m.auditLog)-most:]
 	}
+}
+
+// lastAct returns the number of the newest audit event, or 0.
+func (m *Machine) lastAct() uint64 {
+	if n := len(m.auditLog); n > 0 {
+		return m.auditLog[n-1].Number
+	}
+	return 0
 }
 
 func (m *Machine) note(c *command.Note, out *Result) {

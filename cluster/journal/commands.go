@@ -133,11 +133,11 @@ var commandTable = indexByBody(
 
 	// Operators, and their approvals.
 	row((*Command).GetAddOperator, (*Machine).addOperator, VersionSecurity, requestNeeds, noSubject),
-	row((*Command).GetRemoveOperator, (*Machine).removeOperator, VersionSecurity, needsNothing, noSubject),
+	row((*Command).GetRemoveOperator, (*Machine).removeOperator, VersionSecurity, removeOperatorNeeds, noSubject),
 	row((*Command).GetSetApprovalRule, (*Machine).setApprovalRule, VersionSecurity, approvalRuleNeeds, noSubject),
 	row((*Command).GetDecideRequest, (*Machine).decideRequest, VersionSecurity, decideRequestNeeds, noSubject),
 	row((*Command).GetAllowWidening, (*Machine).allowWidening, VersionDecisions, allowWideningNeeds, noSubject),
-	row((*Command).GetListWidenings, (*Machine).listWidenings, VersionSafeguards, needsNothing, noSubject),
+	row((*Command).GetListWidenings, (*Machine).listWidenings, VersionSafeguards, listWideningsNeeds, noSubject),
 	row((*Command).GetSignOutOfConsole, (*Machine).signOutOfConsole, VersionSecurity, needsNothing, noSubject),
 )
 

@@ -3,7 +3,6 @@ package journal
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,16 +20,32 @@ const (
 // ImportsNeedApproval reports whether lines that widen access wait for a second operator.
 func (m *Machine) ImportsNeedApproval() bool { return m.has([]byte{keyWidening}) }
 
+// newRecordsWait is the value of the key keyWidening while NewRecordsNeedApproval.
+const newRecordsWait = "n"
+
+// NewRecordsNeedApproval reports whether each new customer or partner counts as wider access.
+func (m *Machine) NewRecordsNeedApproval() (on bool) {
+	m.parseStored([]byte{keyWidening}, func(p *parser) { on = string(p.rest) == newRecordsWait })
+	return on
+}
+
+// requireImportApproval turns ImportsNeedApproval on, and perhaps NewRecordsNeedApproval.
+func (m *Machine) requireImportApproval(newRecords bool) {
+	m.needs(VersionDecisions)
+	var value []byte
+	if newRecords {
+		m.needs(VersionRevisions)
+		value = []byte(newRecordsWait)
+	}
+	m.set([]byte{keyWidening}, value)
+}
+
 // WideningApprover returns who has approved the lines with a digest, or "" if they may not be imported at the given time.
 func (m *Machine) WideningApprover(digest []byte, now Millis) (approver string) {
-	if len(digest) == sha256.Size {
-		m.parseStored(wideningKey(digest), func(p *parser) {
-			if now < p.millis() {
-				approver = p.string()
-			}
-		})
+	if l := m.list(digest); now < l.until {
+		return l.approver
 	}
-	return approver
+	return ""
 }
 
 // wideningsListed is how many records the list of requests names. The approver is shown more.
@@ -62,95 +77,55 @@ func (m *Machine) allowWidening(c *command.AllowWidening, out *Result) {
 	if c.Listed {
 		lifetime = wideningLifetime
 	}
-	m.pruneWidenings()
-	m.putWidening(c.Digest, lifetime, act.Approver)
+	m.pruneLists()
 	m.audit(act)
+	l := m.list(c.Digest)
+	l.approver = act.Approver
+	if m.version >= VersionRevisions {
+		l.ListDecision = &command.ListDecision{
+			Approved: m.lastAct(), Rejected: l.Rejected,
+			Request: m.command.GetDecideRequest().GetNumber(), Detail: act.Detail, Operator: act.Operator, Reason: act.Reason,
+		}
+	}
+	m.putList(l, lifetime)
 }
 
-// listWidenings stores values for a request that follows, because one command has no room for those of a large file.
-func (m *Machine) listWidenings(c *command.ListWidenings, out *Result) {
-	malformed := func(digest []byte) bool { return len(digest) != sha256.Size }
-	if malformed(c.GetDigest()) || slices.ContainsFunc(c.Values, malformed) || m.WideningApprover(c.Digest, m.now) != "" {
+// rejectList follows the audit event of a rejection. It ends the list's approval, and all earlier ones of its values.
+func (m *Machine) rejectList(digest []byte) {
+	l := m.list(digest)
+	l.approver = ""
+	l.Rejected = m.lastAct()
+	m.putList(l, wideningLifetime) // it outlasts those approvals
+}
+
+// withdrawApproval rejects a request of an import that has been approved.
+func (m *Machine) withdrawApproval(c *command.DecideRequest, out *Result) {
+	all := m.ImportApprovals(m.now)
+	at := slices.IndexFunc(all, func(a ImportApproval) bool { return a.Number == c.Number })
+	switch {
+	case !m.signed(c.Reason, c.Operator) || c.Approve:
 		out.Verdict = BadCommand
-		return
-	}
-	waiting := slices.DeleteFunc(m.Requests(m.now), func(r Request) bool { return r.Verb != VerbAllowWidening })
-	if live, _ := m.widenings(m.now); len(waiting) >= wideningRequestsMax || len(live) >= wideningListsMax {
-		out.Verdict = TooMany
-		return
-	}
-	m.needs(VersionSafeguards)
-	m.pruneWidenings()
-	m.putWidening(c.Digest, wideningLifetime+hour, "") // it outlasts the request
-	for _, value := range c.Values {
-		m.set(widenedValueKey(c.Digest, value), nil)
+	case at < 0:
+		out.Verdict = NotFound
+	default:
+		detail := requestDetail(c.Number, VerbAllowWidening+", which was approved")
+		m.audit(Act{Verb: VerbRequestReject, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: detail})
+		m.rejectList(all[at].Digest)
 	}
 }
 
-func wideningKey(digest []byte) []byte { return append([]byte{keyWidening}, digest...) }
-
-func widenedValueKey(digest, value []byte) []byte {
-	return slices.Concat([]byte{keyWidenedValue}, digest, value)
-}
-
-func (m *Machine) putWidening(digest []byte, lifetime Millis, approver string) {
-	until := min(m.now+lifetime, stampMax)
-	m.set(wideningKey(digest), appendText(binary.AppendUvarint(nil, uint64(until)), approver))
-}
-
-// widenings returns the digests of the requests that were listed or approved.
-func (m *Machine) widenings(now Millis) (live, expired [][]byte) {
-	err := m.store.Scan([]byte{keyWidening, 0}, []byte{keyWidening + 1}, func(key, value []byte) bool {
-		if until, _ := binary.Uvarint(value); now < Millis(until) {
-			live = append(live, slices.Clone(key[1:]))
-		} else {
-			expired = append(expired, slices.Clone(key[1:]))
-		}
-		return true
-	})
-	if err != nil {
-		m.fail(err)
-	}
-	return live, expired
-}
-
-func (m *Machine) pruneWidenings() {
-	_, expired := m.widenings(m.now)
-	afterAllValues := bytes.Repeat([]byte{0xff}, sha256.Size+1)
-	for _, digest := range expired {
-		m.delete(wideningKey(digest))
-		if err := m.store.DeleteRange(widenedValueKey(digest, nil), widenedValueKey(digest, afterAllValues)); err != nil {
-			m.fail(err)
+// endApprovalsBy ends the unused approvals of a removed operator, so that they do not return with a new token of that name.
+func (m *Machine) endApprovalsBy(name string) {
+	live, _ := m.lists(m.now)
+	for _, l := range live {
+		if l.approver == name {
+			l.approver = ""
+			m.putList(l, l.until-m.now)
 		}
 	}
-}
-
-// ApprovalOf returns the digest of an approval that holds for one of ListWidenings.values at the given time, or nil.
-func (m *Machine) ApprovalOf(value []byte, now Millis) []byte {
-	live, _ := m.widenings(now)
-	for _, digest := range live {
-		if m.has(widenedValueKey(digest, value)) && m.WideningApprover(digest, now) != "" {
-			return digest
-		}
+	for _, file := range m.ImportsAllowedBy(name, m.now) {
+		m.delete(importKey(file))
 	}
-	return nil
-}
-
-// ApprovalScope returns a number that changes with all that ends the approvals for a customer or a partner: a block, freeze or
-// lock, a recovery, a removal, an import that widens access, and a restore, which may have lost one of those.
-func (m *Machine) ApprovalScope(partner bool, id uint64) uint64 {
-	var lastBlock, person uint64
-	if partner {
-		p, _ := m.Partner(PartnerID(id))
-		lastBlock = m.blockList(locksKey(PartnerID(id)), p.Lock).LastNumber
-	} else if slot, known := m.access.index[CustomerID(id)]; known {
-		lastBlock = m.blockList(blocksKey(CustomerID(id)), m.Block(CustomerID(id))).LastNumber
-		person = uint64(m.access.cells.at(slot).epoch / epochsPerPerson)
-	}
-	lastBlock = max(lastBlock, m.lastRestore().floor) // to which even a repeated block raises it
-	revision := m.importHistory(historyKey(partner, id)).Revision
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %d %d", revision, lastBlock, person, m.Generation()))
-	return binary.BigEndian.Uint64(sum[:])
 }
 
 // noRecordLeft reports whether the approval of a listed request would hold for none of its records.

@@ -162,6 +162,7 @@ type ImportBase struct {
 
 	blocked          bool
 	limits           BankLimits
+	newRecordWaits   bool // there is no such record, and NewRecordsNeedApproval
 	beforeSafeguards bool // the line is in a batch from before VersionSafeguards
 }
 
@@ -169,7 +170,7 @@ type ImportBase struct {
 func (m *Machine) CustomerBase(id CustomerID) *ImportBase {
 	old, known := m.record(id)
 	if !known {
-		return new(ImportBase)
+		return &ImportBase{newRecordWaits: m.NewRecordsNeedApproval()}
 	}
 	access, _ := m.Access(id)
 	return &ImportBase{Customer: old, History: m.importHistory(customerHistoryKey(id)).ImportHistory, blocked: access.Blocked, limits: m.bankLimits}
@@ -177,8 +178,9 @@ func (m *Machine) CustomerBase(id CustomerID) *ImportBase {
 
 // PartnerBase returns a copy of what a partner's line is compared with.
 func (m *Machine) PartnerBase(id PartnerID) *ImportBase {
-	old, _ := m.Partner(id)
-	return &ImportBase{Partner: old, History: m.importHistory(partnerHistoryKey(id)).ImportHistory}
+	old, known := m.Partner(id)
+	history := m.importHistory(partnerHistoryKey(id))
+	return &ImportBase{Partner: old, History: history.ImportHistory, newRecordWaits: !known && m.NewRecordsNeedApproval()}
 }
 
 // Digest returns the value for ImportLine.base. A command with it must have the stored bytes for each secret that is the present

@@ -25,6 +25,7 @@ type ImportPlan struct {
 
 	record      Customer
 	history     importHistory
+	changed     []string // the fields whose revisions rise
 	endsSession bool
 	partial     bool // stored credentials stand in for those that wait, so it says nothing of whether the file has them
 }
@@ -45,7 +46,9 @@ func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
 	}
 	switch {
 	case old.ID == 0:
-		p.Widens.add(put.Line.GetKnownAccount(), "accounts", "is new, with an account that another customer has or had")
+		knownAccount := put.Line.GetKnownAccount()
+		p.Widens.add(knownAccount, "accounts", "is new, with an account that another customer has or had")
+		p.Widens.add(b.newRecordWaits && !knownAccount, "", "is new")
 		return p
 	case old.needsPerson(put, VersionDecisions) || old.dependsOnLeftover(put, before.GetPerson()):
 		p.Verdict = Exists
@@ -63,6 +66,7 @@ func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
 	p.Unchanged = p.SameRecord && p.record.Protection == old.Protection && bytes.Equal(before.bytes(), p.history.bytes())
 	if !p.Unchanged {
 		p.Widens = p.customerWidenings(old, put.Line, b.limits)
+		p.noteCustomerChanges(old)
 	}
 	return p
 }
@@ -212,6 +216,10 @@ func (b *ImportBase) PlanPartner(put *command.PutPartner) *ImportPlan {
 	next := b.partnerOf(put, VersionDecisions)
 	p := &ImportPlan{Verdict: Done, history: importHistory{b.History}.clone()}
 	if old.ID == 0 {
+		if b.newRecordWaits {
+			p.Widens.add(true, "", `is new, named "`+next.Name+`"`)
+			p.Widens = append(p.Widens, partnerWidenings(old, &next)...)
+		}
 		return p
 	}
 	replace := func(secret command.Secret, from, to []byte) {
@@ -237,6 +245,7 @@ func (b *ImportBase) PlanPartner(put *command.PutPartner) *ImportPlan {
 	p.SameRecord = reflect.DeepEqual(*old, next)
 	p.Unchanged = p.SameRecord && p.history.AwaitsFingerprint == b.History.GetAwaitsFingerprint()
 	p.Widens = partnerWidenings(old, &next)
+	p.notePartnerChanges(old, &next)
 	return p
 }
 
@@ -298,6 +307,10 @@ func (m *Machine) recordLine(line *command.ImportLine, plan *ImportPlan, key []b
 	if endsApprovals {
 		plan.history.Revision++
 		m.outdateWidenings(key, "an import")
+	}
+	if len(plan.changed) > 0 && m.version >= VersionRevisions {
+		m.needs(VersionRevisions)
+		plan.history.countChanges(plan.changed)
 	}
 	if known && m.version >= VersionSafeguards {
 		m.needs(VersionSafeguards)

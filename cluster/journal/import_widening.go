@@ -76,19 +76,32 @@ func partnerWidenings(old, next *Partner) (all Widenings) {
 		before := old.DebitMaxIn(most.Currency)
 		all.add(most.Minor > before, "debitMax", fmt.Sprintf("debitMax %d to %d minor units of %s", before, most.Minor, most.Currency))
 	}
-	quota := func(field string, from, to, byDefault uint32) {
-		from, to = cmp.Or(from, byDefault), cmp.Or(to, byDefault)
-		all.add(to > from, field, fmt.Sprintf("%s %d to %d", field, from, to))
+	for _, q := range compareQuotas(old, next) {
+		all.add(q.to > q.from, q.field, fmt.Sprintf("%s %d to %d", q.field, q.from, q.to))
 	}
-	// These are the defaults of VersionDecisions. A replay must find the same widenings if the nodes' defaults change.
-	quota("openPaymentsMax", old.OpenPaymentsMax, next.OpenPaymentsMax, uint32(DefaultLimits().PartnerOpen))
-	quota("createsPerSecond", old.CreatesPerSecond, next.CreatesPerSecond, 100)
-	quota("pollsPerSecond", old.PollsPerSecond, next.PollsPerSecond, 500)
-	quota("debitsPerSecond", old.DebitsPerSecond, next.DebitsPerSecond, 1000)
 	all.add(old.RequireActivation && !next.RequireActivation, "requireActivation", "requireActivation ends")
 	all.add(len(next.WebhookSecretSealed) > 0 && !bytes.Equal(old.WebhookSecretSealed, next.WebhookSecretSealed), "webhookSecret", "new webhookSecret")
 	all.add(old.SymmetricWebhooks && !next.SymmetricWebhooks, "webhookSignatures", "webhookSignatures symmetric to both")
 	return all
+}
+
+// quotaChange is one of a partner's quotas before and after a line.
+type quotaChange struct {
+	field    string
+	from, to uint32
+}
+
+func compareQuotas(old, next *Partner) []quotaChange {
+	quota := func(field string, from, to, byDefault uint32) quotaChange {
+		return quotaChange{field, cmp.Or(from, byDefault), cmp.Or(to, byDefault)}
+	}
+	// These are the defaults of VersionDecisions. A replay must find the same widenings if the nodes' defaults change.
+	return []quotaChange{
+		quota("openPaymentsMax", old.OpenPaymentsMax, next.OpenPaymentsMax, uint32(DefaultLimits().PartnerOpen)),
+		quota("createsPerSecond", old.CreatesPerSecond, next.CreatesPerSecond, 100),
+		quota("pollsPerSecond", old.PollsPerSecond, next.PollsPerSecond, 500),
+		quota("debitsPerSecond", old.DebitsPerSecond, next.DebitsPerSecond, 1000),
+	}
 }
 
 // recordName names the customer or partner whose history has a key.

@@ -432,8 +432,8 @@ const (
 	keyCustomerImports = 'L' // + customer: an ImportHistory
 	keyPartnerImports  = 'l' // + partner: an ImportHistory
 	keyFormerAccount   = 'V' // + AccountDigest: empty value
-	keyWidening        = 'v' // alone: imports need approval; + digest: until when those lines are approved, and by whom
-	keyWidenedValue    = 'y' // + digest + one of ListWidenings.values: empty value
+	keyWidening        = 'v' // alone: imports need approval; + digest: a wideningList
+	keyWidenedValue    = 'y' // + digest + one of ListWidenings.values: empty value; + digest + its own digest: a ListedChange
 	keyPhoneInDoubt    = 'j' // + customer: empty value
 )
 

@@ -185,32 +185,57 @@ func (t *mandateTable) compare(slot uint32, a *command.Agreement, now Millis) Ag
 	return AgreementInForce
 }
 
-// A key of kind keyImport has the link of a file. Its value is when the permission ends, and the link of the page that is due.
+// permission lets a file of mandates be imported.
+type permission struct {
+	until    Millis
+	due      ImportLink // the next page
+	approver string     // stored from VersionRevisions on
+}
+
 func importKey(file ImportLink) []byte { return append([]byte{keyImport}, file.Bytes()...) }
 
-func (m *Machine) putImport(file, due ImportLink, until Millis) {
-	m.set(importKey(file), append(binary.BigEndian.AppendUint64(nil, uint64(until)), due.Bytes()...))
+func (m *Machine) putImport(file ImportLink, p permission) {
+	until := binary.BigEndian.AppendUint64(nil, uint64(p.until))
+	m.set(importKey(file), slices.Concat(until, p.due.Bytes(), []byte(p.approver)))
 }
 
-func readImport(value []byte) (due ImportLink, until Millis) {
-	if len(value) == 8+importLinkBytes {
-		due, _ = linkOf(value[8:])
-		until = Millis(binary.BigEndian.Uint64(value))
+func readImport(value []byte) (p permission) {
+	if len(value) >= 8+importLinkBytes {
+		p.until = Millis(binary.BigEndian.Uint64(value))
+		p.due, _ = linkOf(value[8 : 8+importLinkBytes])
+		p.approver = string(value[8+importLinkBytes:])
 	}
-	return due, until
+	return p
 }
 
-func (m *Machine) importOf(file ImportLink) (due ImportLink, until Millis) {
-	if _, err := m.store.Get(importKey(file), func(value []byte) { due, until = readImport(value) }); err != nil {
+func (m *Machine) importOf(file ImportLink) (p permission) {
+	if _, err := m.store.Get(importKey(file), func(value []byte) { p = readImport(value) }); err != nil {
 		m.fail(err)
 	}
-	return due, until
+	return p
+}
+
+// importsWith returns the files whose stored permissions match.
+func (m *Machine) importsWith(match func(permission) bool) (files []ImportLink) {
+	err := m.store.Scan([]byte{keyImport}, []byte{keyImport + 1}, func(key, value []byte) bool {
+		if match(readImport(value)) {
+			file, _ := linkOf(key[1:])
+			files = append(files, file)
+		}
+		return true
+	})
+	if err != nil {
+		m.fail(err)
+	}
+	return files
 }
 
 // ImportAllowed returns until when a file may be imported. That is 0, or in the past, if it may not.
-func (m *Machine) ImportAllowed(file ImportLink) Millis {
-	_, until := m.importOf(file)
-	return until
+func (m *Machine) ImportAllowed(file ImportLink) Millis { return m.importOf(file).until }
+
+// ImportsAllowedBy returns the files of mandates that may be imported because an operator has approved them.
+func (m *Machine) ImportsAllowedBy(approver string, now Millis) []ImportLink {
+	return m.importsWith(func(p permission) bool { return p.approver == approver && now < p.until })
 }
 
 // allowImport lets one file be imported for ImportLifetime, any number of times. Full means that ImportsMax are allowed.
@@ -220,31 +245,26 @@ func (m *Machine) allowImport(c *command.AllowImport, out *Result) {
 		out.Verdict = BadCommand
 		return
 	}
-	var over [][]byte
-	allowed := 0
-	err := m.store.Scan([]byte{keyImport}, []byte{keyImport + 1}, func(key, value []byte) bool {
-		if _, until := readImport(value); until <= m.now {
-			over = append(over, slices.Clone(key))
-		} else {
-			allowed++
-		}
-		return true
-	})
-	if err != nil {
-		m.fail(err)
-	}
 	act := Act{Verb: VerbImportMandates, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason)}
 	act.Detail = fmt.Sprintf("agreements %d, digest %x", file.Count, file.Digest)
-	if allowed >= ImportsMax {
+	if allowed := m.importsWith(func(p permission) bool { return m.now < p.until }); len(allowed) >= ImportsMax {
 		out.Verdict = Full
-	} else if !m.awaitApproval(&act, out) {
-		for _, key := range over {
-			m.delete(key)
-		}
-		m.needs(VersionArchive)
-		m.putImport(file, file, m.now+ImportLifetime)
-		m.audit(act)
+		return
 	}
+	if m.awaitApproval(&act, out) {
+		return
+	}
+	for _, expired := range m.importsWith(func(p permission) bool { return p.until <= m.now }) {
+		m.delete(importKey(expired))
+	}
+	m.needs(VersionArchive)
+	p := permission{until: m.now + ImportLifetime, due: file}
+	if act.Approver != "" && m.version >= VersionRevisions {
+		m.needs(VersionRevisions)
+		p.approver = act.Approver
+	}
+	m.putImport(file, p)
+	m.audit(act)
 }
 
 // importMandatesNeeds is for agreements that are cut short, which earlier batches pass over.
@@ -260,13 +280,14 @@ func (m *Machine) importMandates(c *command.ImportMandates, out *Result) {
 		return
 	}
 	offset, link := UTCOffset(c.UtcOffsetS), PageLink(c.Page).Then(rest)
-	switch due, until := m.importOf(file); {
-	case until <= m.now:
+	switch p := m.importOf(file); {
+	case p.until <= m.now:
 		out.Verdict = NotAllowed
-	case link != file && link != due:
+	case link != file && link != p.due:
 		out.Verdict = ConsentDiffers
 	default:
-		m.putImport(file, rest, until)
+		p.due = rest
+		m.putImport(file, p)
 		for _, a := range c.Page {
 			if m.Agreement(a, offset) == AgreementNew && (m.version >= VersionDecisions || Day(a.ValidTo) <= latestEnd(DayOf(m.now, offset))) {
 				m.importMandate(a, offset)

@@ -164,6 +164,9 @@ func (m *Machine) removeOperator(c *command.RemoveOperator, out *Result) {
 		}
 		o.All = slices.DeleteFunc(o.All, func(other Operator) bool { return other.Name == gone.Name })
 		m.putOperators(o)
+		if m.version >= VersionRevisions {
+			m.endApprovalsBy(gone.Name)
+		}
 		m.delete(signOutsKey(hex.EncodeToString(gone.Digest[:])))
 		m.audit(Act{Verb: VerbOperatorRemove, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: gone.detail()})
 	}

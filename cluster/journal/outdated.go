@@ -56,10 +56,7 @@ type holdFindings struct {
 }
 
 func (m *Machine) baseline() baseline {
-	b := baseline{limits: m.bankLimits, policy: m.policy}
-	if n := len(m.auditLog); n > 0 {
-		b.lastAct = m.auditLog[n-1].Number
-	}
+	b := baseline{lastAct: m.lastAct(), limits: m.bankLimits, policy: m.policy}
 	if r := &m.reconciliation; r.restored != 0 {
 		b.findings = holdFindings{open: uint64(len(m.contradictions)-m.closed) + m.dropped, lostKeys: r.lostKeys, unidentified: r.unidentified}
 		for _, s := range r.covered {

@@ -341,9 +341,12 @@ func (k *keeper) keepOperators() {
 		return k.descends && later.Holding(fmt.Sprintf("%x", one.Digest)) == nil && k.keeps(ProtectOperator, "operator "+one.Name, true)
 	})
 	imports := k.later.ImportsNeedApproval() && !k.m.ImportsNeedApproval()
-	if (imports || later.Rule == ApprovalOn && o.Rule != ApprovalOn) && k.keeps(ProtectApprovals, "the bank", true) {
-		if o.Rule = ApprovalOn; imports {
-			k.m.set([]byte{keyWidening}, nil)
+	newRecords := k.later.NewRecordsNeedApproval() && !k.m.NewRecordsNeedApproval()
+	turnedOn := later.Rule == ApprovalOn && o.Rule != ApprovalOn
+	if stricter := turnedOn || imports || newRecords; stricter && k.keeps(ProtectApprovals, "the bank", true) {
+		o.Rule = ApprovalOn
+		if imports || newRecords {
+			k.m.requireImportApproval(newRecords)
 		}
 	}
 	if k.kept > before {

@@ -246,9 +246,9 @@ func putCustomerNeeds(c *command.PutCustomer) versions {
 	v := putCustomerFieldsNeed(c)
 	switch {
 	case c.GetLine().GetPartial():
-		return knownFrom(VersionSafeguards)
+		return effectiveFrom(VersionRevisions).atLeast(VersionSafeguards)
 	case c.GetLine() != nil: // earlier batches apply the line by their own rules
-		v.batch = VersionSafeguards
+		v.batch = VersionRevisions
 	case c != nil && c.Unchanged != nil:
 		v.batch = VersionDecisions
 	}
@@ -258,6 +258,13 @@ func putCustomerNeeds(c *command.PutCustomer) versions {
 func allowWideningNeeds(c *command.AllowWidening) versions {
 	if c.GetListed() {
 		return knownFrom(VersionSafeguards)
+	}
+	return firstVersion
+}
+
+func listWideningsNeeds(c *command.ListWidenings) versions {
+	if len(c.GetChanges()) > 0 {
+		return effectiveFrom(VersionRevisions)
 	}
 	return firstVersion
 }
@@ -364,7 +371,12 @@ func approvalNeeds[B proto.Message](B) versions { return effectiveFrom(VersionSe
 // requestNeeds is for the commands that may become a request.
 func requestNeeds[B proto.Message](B) versions { return effectiveFrom(VersionDecisions) }
 
+func removeOperatorNeeds(*command.RemoveOperator) versions { return effectiveFrom(VersionRevisions) }
+
 func approvalRuleNeeds(c *command.SetApprovalRule) versions {
+	if c.GetNewRecords() {
+		return knownFrom(VersionRevisions)
+	}
 	if c.GetImports() {
 		return knownFrom(VersionDecisions)
 	}
@@ -373,6 +385,9 @@ func approvalRuleNeeds(c *command.SetApprovalRule) versions {
 
 // decideRequestNeeds covers whatever the stored command needs.
 func decideRequestNeeds(c *command.DecideRequest) versions {
+	if c.GetWithdraw() {
+		return knownFrom(VersionRevisions)
+	}
 	if c.GetNumber() >= derivedNumbers {
 		return knownFrom(VersionDecisions)
 	}
@@ -416,11 +431,11 @@ func putPolicyNeeds(c *command.PutPolicy) versions {
 
 func putPartnerNeeds(c *command.PutPartner) versions {
 	if c.GetLine().GetPartial() {
-		return knownFrom(VersionSafeguards)
+		return effectiveFrom(VersionRevisions).atLeast(VersionSafeguards)
 	}
 	v := firstVersion
 	if c.GetLine() != nil {
-		v = effectiveFrom(VersionSafeguards)
+		v = effectiveFrom(VersionRevisions)
 	} else if len(c.GetFingerprints()) == 0 {
 		v = effectiveFrom(VersionSecurity)
 	}

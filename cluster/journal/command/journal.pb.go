@@ -2977,6 +2977,7 @@ type ImportHistory struct {
 	Incomplete        uint32                 `protobuf:"varint,6,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                                        // those of tracked that were protected before there was a history
 	AwaitsFingerprint bool                   `protobuf:"varint,7,opt,name=awaits_fingerprint,json=awaitsFingerprint,proto3" json:"awaits_fingerprint,omitempty"` // the partner's last fingerprint has given way to one that waits for approval
 	PhoneWaits        bool                   `protobuf:"varint,8,opt,name=phone_waits,json=phoneWaits,proto3" json:"phone_waits,omitempty"`                      // as in the last ImportLine
+	Fields            []*FieldRevision       `protobuf:"bytes,9,rep,name=fields,proto3" json:"fields,omitempty"`                                                 // by name. From Batch.version 28 on.
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3067,6 +3068,66 @@ func (x *ImportHistory) GetPhoneWaits() bool {
 	return false
 }
 
+func (x *ImportHistory) GetFields() []*FieldRevision {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
+// FieldRevision counts the imports that have changed a field of a customer or a partner.
+type FieldRevision struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Field         string                 `protobuf:"bytes,1,opt,name=field,proto3" json:"field,omitempty"`
+	Changes       uint64                 `protobuf:"varint,2,opt,name=changes,proto3" json:"changes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FieldRevision) Reset() {
+	*x = FieldRevision{}
+	mi := &file_journal_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FieldRevision) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FieldRevision) ProtoMessage() {}
+
+func (x *FieldRevision) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FieldRevision.ProtoReflect.Descriptor instead.
+func (*FieldRevision) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *FieldRevision) GetField() string {
+	if x != nil {
+		return x.Field
+	}
+	return ""
+}
+
+func (x *FieldRevision) GetChanges() uint64 {
+	if x != nil {
+		return x.Changes
+	}
+	return 0
+}
+
 type FormerCredential struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Secret        Secret                 `protobuf:"varint,1,opt,name=secret,proto3,enum=netbank.journal.Secret" json:"secret,omitempty"` // unspecified: a partner's fingerprint, which is not sealed
@@ -3080,7 +3141,7 @@ type FormerCredential struct {
 
 func (x *FormerCredential) Reset() {
 	*x = FormerCredential{}
-	mi := &file_journal_proto_msgTypes[8]
+	mi := &file_journal_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3092,7 +3153,7 @@ func (x *FormerCredential) String() string {
 func (*FormerCredential) ProtoMessage() {}
 
 func (x *FormerCredential) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[8]
+	mi := &file_journal_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3105,7 +3166,7 @@ func (x *FormerCredential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerCredential.ProtoReflect.Descriptor instead.
 func (*FormerCredential) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{8}
+	return file_journal_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *FormerCredential) GetSecret() Secret {
@@ -3159,7 +3220,7 @@ type AllowWidening struct {
 
 func (x *AllowWidening) Reset() {
 	*x = AllowWidening{}
-	mi := &file_journal_proto_msgTypes[9]
+	mi := &file_journal_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3171,7 +3232,7 @@ func (x *AllowWidening) String() string {
 func (*AllowWidening) ProtoMessage() {}
 
 func (x *AllowWidening) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[9]
+	mi := &file_journal_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3184,7 +3245,7 @@ func (x *AllowWidening) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowWidening.ProtoReflect.Descriptor instead.
 func (*AllowWidening) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{9}
+	return file_journal_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AllowWidening) GetDigest() []byte {
@@ -3248,7 +3309,7 @@ type WidenedRecord struct {
 
 func (x *WidenedRecord) Reset() {
 	*x = WidenedRecord{}
-	mi := &file_journal_proto_msgTypes[10]
+	mi := &file_journal_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3260,7 +3321,7 @@ func (x *WidenedRecord) String() string {
 func (*WidenedRecord) ProtoMessage() {}
 
 func (x *WidenedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[10]
+	mi := &file_journal_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3273,7 +3334,7 @@ func (x *WidenedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenedRecord.ProtoReflect.Descriptor instead.
 func (*WidenedRecord) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{10}
+	return file_journal_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WidenedRecord) GetId() uint64 {
@@ -3307,15 +3368,16 @@ func (x *WidenedRecord) GetScope() uint64 {
 // ListWidenings names values that an AllowWidening is about to ask for. From Batch.version 25 on.
 type ListWidenings struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Digest        []byte                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"` // AllowWidening.digest
-	Values        [][]byte               `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty"` // for each, a keyed SHA-256 of the record, its Machine.ApprovalScope, the field and the value
+	Digest        []byte                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"`   // AllowWidening.digest
+	Values        [][]byte               `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty"`   // for each, a keyed SHA-256 of the record, the field, its ImportBase.Revision and the value
+	Changes       []*ListedChange        `protobuf:"bytes,3,rep,name=changes,proto3" json:"changes,omitempty"` // one for each value, and stored instead of it from Batch.version 28 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListWidenings) Reset() {
 	*x = ListWidenings{}
-	mi := &file_journal_proto_msgTypes[11]
+	mi := &file_journal_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3327,7 +3389,7 @@ func (x *ListWidenings) String() string {
 func (*ListWidenings) ProtoMessage() {}
 
 func (x *ListWidenings) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[11]
+	mi := &file_journal_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3340,7 +3402,7 @@ func (x *ListWidenings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWidenings.ProtoReflect.Descriptor instead.
 func (*ListWidenings) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{11}
+	return file_journal_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListWidenings) GetDigest() []byte {
@@ -3357,6 +3419,185 @@ func (x *ListWidenings) GetValues() [][]byte {
 	return nil
 }
 
+func (x *ListWidenings) GetChanges() []*ListedChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+// ListedChange is a change of one field, from a revision to a value.
+type ListedChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Digest        []byte                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"`    // keyed, of record, field and value; without the revision, so that a rejection finds it in every request
+	Partner       bool                   `protobuf:"varint,2,opt,name=partner,proto3" json:"partner,omitempty"` // otherwise a customer
+	Id            uint64                 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`
+	Field         string                 `protobuf:"bytes,4,opt,name=field,proto3" json:"field,omitempty"`
+	Revision      uint64                 `protobuf:"fixed64,5,opt,name=revision,proto3" json:"revision,omitempty"`
+	Parts         []uint64               `protobuf:"fixed64,6,rep,packed,name=parts,proto3" json:"parts,omitempty"` // of a new person: short keyed digests of the fields, which tell an approver where a file differs
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListedChange) Reset() {
+	*x = ListedChange{}
+	mi := &file_journal_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListedChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListedChange) ProtoMessage() {}
+
+func (x *ListedChange) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListedChange.ProtoReflect.Descriptor instead.
+func (*ListedChange) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ListedChange) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
+func (x *ListedChange) GetPartner() bool {
+	if x != nil {
+		return x.Partner
+	}
+	return false
+}
+
+func (x *ListedChange) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *ListedChange) GetField() string {
+	if x != nil {
+		return x.Field
+	}
+	return ""
+}
+
+func (x *ListedChange) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *ListedChange) GetParts() []uint64 {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+// ListDecision is stored with the values of a request that was decided. From Batch.version 28 on.
+type ListDecision struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The numbers of the audit events of the last approval and of the last rejection, which put all decisions in order.
+	Approved uint64 `protobuf:"varint,1,opt,name=approved,proto3" json:"approved,omitempty"`
+	Rejected uint64 `protobuf:"varint,2,opt,name=rejected,proto3" json:"rejected,omitempty"`
+	// The request that was approved.
+	Request       uint64 `protobuf:"varint,3,opt,name=request,proto3" json:"request,omitempty"`
+	Detail        string `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"`
+	Operator      string `protobuf:"bytes,5,opt,name=operator,proto3" json:"operator,omitempty"`
+	Reason        string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDecision) Reset() {
+	*x = ListDecision{}
+	mi := &file_journal_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDecision) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDecision) ProtoMessage() {}
+
+func (x *ListDecision) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDecision.ProtoReflect.Descriptor instead.
+func (*ListDecision) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ListDecision) GetApproved() uint64 {
+	if x != nil {
+		return x.Approved
+	}
+	return 0
+}
+
+func (x *ListDecision) GetRejected() uint64 {
+	if x != nil {
+		return x.Rejected
+	}
+	return 0
+}
+
+func (x *ListDecision) GetRequest() uint64 {
+	if x != nil {
+		return x.Request
+	}
+	return 0
+}
+
+func (x *ListDecision) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+func (x *ListDecision) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+func (x *ListDecision) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type Account struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -3369,7 +3610,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_journal_proto_msgTypes[12]
+	mi := &file_journal_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3381,7 +3622,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[12]
+	mi := &file_journal_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3394,7 +3635,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{12}
+	return file_journal_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Account) GetNumber() string {
@@ -3437,7 +3678,7 @@ type PutKey struct {
 
 func (x *PutKey) Reset() {
 	*x = PutKey{}
-	mi := &file_journal_proto_msgTypes[13]
+	mi := &file_journal_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3449,7 +3690,7 @@ func (x *PutKey) String() string {
 func (*PutKey) ProtoMessage() {}
 
 func (x *PutKey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[13]
+	mi := &file_journal_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3462,7 +3703,7 @@ func (x *PutKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutKey.ProtoReflect.Descriptor instead.
 func (*PutKey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{13}
+	return file_journal_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PutKey) GetId() uint32 {
@@ -3495,7 +3736,7 @@ type KeepKey struct {
 
 func (x *KeepKey) Reset() {
 	*x = KeepKey{}
-	mi := &file_journal_proto_msgTypes[14]
+	mi := &file_journal_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3507,7 +3748,7 @@ func (x *KeepKey) String() string {
 func (*KeepKey) ProtoMessage() {}
 
 func (x *KeepKey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[14]
+	mi := &file_journal_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3520,7 +3761,7 @@ func (x *KeepKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepKey.ProtoReflect.Descriptor instead.
 func (*KeepKey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{14}
+	return file_journal_proto_rawDescGZIP(), []int{17}
 }
 
 type CreatePayment struct {
@@ -3548,7 +3789,7 @@ type CreatePayment struct {
 
 func (x *CreatePayment) Reset() {
 	*x = CreatePayment{}
-	mi := &file_journal_proto_msgTypes[15]
+	mi := &file_journal_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3560,7 +3801,7 @@ func (x *CreatePayment) String() string {
 func (*CreatePayment) ProtoMessage() {}
 
 func (x *CreatePayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[15]
+	mi := &file_journal_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3573,7 +3814,7 @@ func (x *CreatePayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreatePayment.ProtoReflect.Descriptor instead.
 func (*CreatePayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{15}
+	return file_journal_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CreatePayment) GetPaymentId() []byte {
@@ -3707,7 +3948,7 @@ type CancelPayment struct {
 
 func (x *CancelPayment) Reset() {
 	*x = CancelPayment{}
-	mi := &file_journal_proto_msgTypes[16]
+	mi := &file_journal_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3719,7 +3960,7 @@ func (x *CancelPayment) String() string {
 func (*CancelPayment) ProtoMessage() {}
 
 func (x *CancelPayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[16]
+	mi := &file_journal_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3732,7 +3973,7 @@ func (x *CancelPayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelPayment.ProtoReflect.Descriptor instead.
 func (*CancelPayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{16}
+	return file_journal_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CancelPayment) GetPaymentId() []byte {
@@ -3770,7 +4011,7 @@ type Deny struct {
 
 func (x *Deny) Reset() {
 	*x = Deny{}
-	mi := &file_journal_proto_msgTypes[17]
+	mi := &file_journal_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3782,7 +4023,7 @@ func (x *Deny) String() string {
 func (*Deny) ProtoMessage() {}
 
 func (x *Deny) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[17]
+	mi := &file_journal_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3795,7 +4036,7 @@ func (x *Deny) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deny.ProtoReflect.Descriptor instead.
 func (*Deny) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{17}
+	return file_journal_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Deny) GetPaymentId() []byte {
@@ -3872,7 +4113,7 @@ type Authorise struct {
 
 func (x *Authorise) Reset() {
 	*x = Authorise{}
-	mi := &file_journal_proto_msgTypes[18]
+	mi := &file_journal_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3884,7 +4125,7 @@ func (x *Authorise) String() string {
 func (*Authorise) ProtoMessage() {}
 
 func (x *Authorise) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[18]
+	mi := &file_journal_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3897,7 +4138,7 @@ func (x *Authorise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Authorise.ProtoReflect.Descriptor instead.
 func (*Authorise) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{18}
+	return file_journal_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Authorise) GetPaymentId() []byte {
@@ -4058,7 +4299,7 @@ type Proof struct {
 
 func (x *Proof) Reset() {
 	*x = Proof{}
-	mi := &file_journal_proto_msgTypes[19]
+	mi := &file_journal_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4070,7 +4311,7 @@ func (x *Proof) String() string {
 func (*Proof) ProtoMessage() {}
 
 func (x *Proof) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[19]
+	mi := &file_journal_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4083,7 +4324,7 @@ func (x *Proof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Proof.ProtoReflect.Descriptor instead.
 func (*Proof) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{19}
+	return file_journal_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Proof) GetFactor() Factor {
@@ -4141,7 +4382,7 @@ type NotSent struct {
 
 func (x *NotSent) Reset() {
 	*x = NotSent{}
-	mi := &file_journal_proto_msgTypes[20]
+	mi := &file_journal_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4153,7 +4394,7 @@ func (x *NotSent) String() string {
 func (*NotSent) ProtoMessage() {}
 
 func (x *NotSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[20]
+	mi := &file_journal_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4166,7 +4407,7 @@ func (x *NotSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotSent.ProtoReflect.Descriptor instead.
 func (*NotSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{20}
+	return file_journal_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *NotSent) GetPaymentId() []byte {
@@ -4214,7 +4455,7 @@ type Settle struct {
 
 func (x *Settle) Reset() {
 	*x = Settle{}
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4226,7 +4467,7 @@ func (x *Settle) String() string {
 func (*Settle) ProtoMessage() {}
 
 func (x *Settle) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4239,7 +4480,7 @@ func (x *Settle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settle.ProtoReflect.Descriptor instead.
 func (*Settle) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{21}
+	return file_journal_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Settle) GetPaymentId() []byte {
@@ -4317,7 +4558,7 @@ type RecordAnswer struct {
 
 func (x *RecordAnswer) Reset() {
 	*x = RecordAnswer{}
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4329,7 +4570,7 @@ func (x *RecordAnswer) String() string {
 func (*RecordAnswer) ProtoMessage() {}
 
 func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4342,7 +4583,7 @@ func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAnswer.ProtoReflect.Descriptor instead.
 func (*RecordAnswer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{22}
+	return file_journal_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RecordAnswer) GetPaymentId() []byte {
@@ -4384,7 +4625,7 @@ type Recheck struct {
 
 func (x *Recheck) Reset() {
 	*x = Recheck{}
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4396,7 +4637,7 @@ func (x *Recheck) String() string {
 func (*Recheck) ProtoMessage() {}
 
 func (x *Recheck) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4409,7 +4650,7 @@ func (x *Recheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recheck.ProtoReflect.Descriptor instead.
 func (*Recheck) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{23}
+	return file_journal_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Recheck) GetPaymentId() []byte {
@@ -4471,7 +4712,7 @@ type MarkInDoubt struct {
 
 func (x *MarkInDoubt) Reset() {
 	*x = MarkInDoubt{}
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4483,7 +4724,7 @@ func (x *MarkInDoubt) String() string {
 func (*MarkInDoubt) ProtoMessage() {}
 
 func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4496,7 +4737,7 @@ func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkInDoubt.ProtoReflect.Descriptor instead.
 func (*MarkInDoubt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{24}
+	return file_journal_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *MarkInDoubt) GetPaymentId() []byte {
@@ -4517,7 +4758,7 @@ type BeginReversal struct {
 
 func (x *BeginReversal) Reset() {
 	*x = BeginReversal{}
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4529,7 +4770,7 @@ func (x *BeginReversal) String() string {
 func (*BeginReversal) ProtoMessage() {}
 
 func (x *BeginReversal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4542,7 +4783,7 @@ func (x *BeginReversal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginReversal.ProtoReflect.Descriptor instead.
 func (*BeginReversal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{25}
+	return file_journal_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *BeginReversal) GetPaymentId() []byte {
@@ -4566,7 +4807,7 @@ type Reversed struct {
 
 func (x *Reversed) Reset() {
 	*x = Reversed{}
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4578,7 +4819,7 @@ func (x *Reversed) String() string {
 func (*Reversed) ProtoMessage() {}
 
 func (x *Reversed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4591,7 +4832,7 @@ func (x *Reversed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reversed.ProtoReflect.Descriptor instead.
 func (*Reversed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{26}
+	return file_journal_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Reversed) GetPaymentId() []byte {
@@ -4631,7 +4872,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4643,7 +4884,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4656,7 +4897,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{27}
+	return file_journal_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Expire) GetPaymentIds() [][]byte {
@@ -4684,7 +4925,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4696,7 +4937,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4709,7 +4950,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{28}
+	return file_journal_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Attempt) GetCustomer() uint64 {
@@ -4764,7 +5005,7 @@ type NoteFailures struct {
 
 func (x *NoteFailures) Reset() {
 	*x = NoteFailures{}
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4776,7 +5017,7 @@ func (x *NoteFailures) String() string {
 func (*NoteFailures) ProtoMessage() {}
 
 func (x *NoteFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4789,7 +5030,7 @@ func (x *NoteFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteFailures.ProtoReflect.Descriptor instead.
 func (*NoteFailures) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{29}
+	return file_journal_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *NoteFailures) GetFailures() []*Attempt {
@@ -4810,7 +5051,7 @@ type NoticesSent struct {
 
 func (x *NoticesSent) Reset() {
 	*x = NoticesSent{}
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4822,7 +5063,7 @@ func (x *NoticesSent) String() string {
 func (*NoticesSent) ProtoMessage() {}
 
 func (x *NoticesSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4835,7 +5076,7 @@ func (x *NoticesSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticesSent.ProtoReflect.Descriptor instead.
 func (*NoticesSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{30}
+	return file_journal_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *NoticesSent) GetQueue() uint32 {
@@ -4875,7 +5116,7 @@ type FactorPassed struct {
 
 func (x *FactorPassed) Reset() {
 	*x = FactorPassed{}
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4887,7 +5128,7 @@ func (x *FactorPassed) String() string {
 func (*FactorPassed) ProtoMessage() {}
 
 func (x *FactorPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4900,7 +5141,7 @@ func (x *FactorPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactorPassed.ProtoReflect.Descriptor instead.
 func (*FactorPassed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{31}
+	return file_journal_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FactorPassed) GetCustomer() uint64 {
@@ -4966,7 +5207,7 @@ type SignIn struct {
 
 func (x *SignIn) Reset() {
 	*x = SignIn{}
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4978,7 +5219,7 @@ func (x *SignIn) String() string {
 func (*SignIn) ProtoMessage() {}
 
 func (x *SignIn) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4991,7 +5232,7 @@ func (x *SignIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
 func (*SignIn) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{32}
+	return file_journal_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SignIn) GetCustomer() uint64 {
@@ -5031,7 +5272,7 @@ type ChangePassword struct {
 
 func (x *ChangePassword) Reset() {
 	*x = ChangePassword{}
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5043,7 +5284,7 @@ func (x *ChangePassword) String() string {
 func (*ChangePassword) ProtoMessage() {}
 
 func (x *ChangePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5056,7 +5297,7 @@ func (x *ChangePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePassword.ProtoReflect.Descriptor instead.
 func (*ChangePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{33}
+	return file_journal_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ChangePassword) GetCustomer() uint64 {
@@ -5112,7 +5353,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5124,7 +5365,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5137,7 +5378,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{34}
+	return file_journal_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ResetPassword) GetCustomer() uint64 {
@@ -5210,7 +5451,7 @@ type IssueResetCode struct {
 
 func (x *IssueResetCode) Reset() {
 	*x = IssueResetCode{}
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5222,7 +5463,7 @@ func (x *IssueResetCode) String() string {
 func (*IssueResetCode) ProtoMessage() {}
 
 func (x *IssueResetCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5235,7 +5476,7 @@ func (x *IssueResetCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueResetCode.ProtoReflect.Descriptor instead.
 func (*IssueResetCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{35}
+	return file_journal_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *IssueResetCode) GetCustomer() uint64 {
@@ -5288,7 +5529,7 @@ type ResetGuard struct {
 
 func (x *ResetGuard) Reset() {
 	*x = ResetGuard{}
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5300,7 +5541,7 @@ func (x *ResetGuard) String() string {
 func (*ResetGuard) ProtoMessage() {}
 
 func (x *ResetGuard) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5313,7 +5554,7 @@ func (x *ResetGuard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetGuard.ProtoReflect.Descriptor instead.
 func (*ResetGuard) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{36}
+	return file_journal_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ResetGuard) GetChangedMs() int64 {
@@ -5368,7 +5609,7 @@ type UnlockPassword struct {
 
 func (x *UnlockPassword) Reset() {
 	*x = UnlockPassword{}
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5380,7 +5621,7 @@ func (x *UnlockPassword) String() string {
 func (*UnlockPassword) ProtoMessage() {}
 
 func (x *UnlockPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5393,7 +5634,7 @@ func (x *UnlockPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPassword.ProtoReflect.Descriptor instead.
 func (*UnlockPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{37}
+	return file_journal_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UnlockPassword) GetCustomer() uint64 {
@@ -5419,7 +5660,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5431,7 +5672,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5444,7 +5685,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{38}
+	return file_journal_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Freeze) GetCustomer() uint64 {
@@ -5501,7 +5742,7 @@ type RehashPassword struct {
 
 func (x *RehashPassword) Reset() {
 	*x = RehashPassword{}
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5513,7 +5754,7 @@ func (x *RehashPassword) String() string {
 func (*RehashPassword) ProtoMessage() {}
 
 func (x *RehashPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5526,7 +5767,7 @@ func (x *RehashPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RehashPassword.ProtoReflect.Descriptor instead.
 func (*RehashPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{39}
+	return file_journal_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RehashPassword) GetCustomer() uint64 {
@@ -5560,7 +5801,7 @@ type EndSession struct {
 
 func (x *EndSession) Reset() {
 	*x = EndSession{}
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5572,7 +5813,7 @@ func (x *EndSession) String() string {
 func (*EndSession) ProtoMessage() {}
 
 func (x *EndSession) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5585,7 +5826,7 @@ func (x *EndSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndSession.ProtoReflect.Descriptor instead.
 func (*EndSession) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{40}
+	return file_journal_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *EndSession) GetCustomer() uint64 {
@@ -5611,7 +5852,7 @@ type Unlock struct {
 
 func (x *Unlock) Reset() {
 	*x = Unlock{}
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5623,7 +5864,7 @@ func (x *Unlock) String() string {
 func (*Unlock) ProtoMessage() {}
 
 func (x *Unlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5636,7 +5877,7 @@ func (x *Unlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlock.ProtoReflect.Descriptor instead.
 func (*Unlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{41}
+	return file_journal_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Unlock) GetCustomer() uint64 {
@@ -5658,7 +5899,7 @@ type OutboxDone struct {
 
 func (x *OutboxDone) Reset() {
 	*x = OutboxDone{}
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5670,7 +5911,7 @@ func (x *OutboxDone) String() string {
 func (*OutboxDone) ProtoMessage() {}
 
 func (x *OutboxDone) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5683,7 +5924,7 @@ func (x *OutboxDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxDone.ProtoReflect.Descriptor instead.
 func (*OutboxDone) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{42}
+	return file_journal_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *OutboxDone) GetPartner() uint32 {
@@ -5720,7 +5961,7 @@ type ResendNotice struct {
 
 func (x *ResendNotice) Reset() {
 	*x = ResendNotice{}
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5732,7 +5973,7 @@ func (x *ResendNotice) String() string {
 func (*ResendNotice) ProtoMessage() {}
 
 func (x *ResendNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5745,7 +5986,7 @@ func (x *ResendNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendNotice.ProtoReflect.Descriptor instead.
 func (*ResendNotice) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{43}
+	return file_journal_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ResendNotice) GetPartner() uint32 {
@@ -5788,7 +6029,7 @@ type ResumeWebhooks struct {
 
 func (x *ResumeWebhooks) Reset() {
 	*x = ResumeWebhooks{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5800,7 +6041,7 @@ func (x *ResumeWebhooks) String() string {
 func (*ResumeWebhooks) ProtoMessage() {}
 
 func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5813,7 +6054,7 @@ func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWebhooks.ProtoReflect.Descriptor instead.
 func (*ResumeWebhooks) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ResumeWebhooks) GetPartner() uint32 {
@@ -5857,7 +6098,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5869,7 +6110,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5882,7 +6123,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Prune) GetFinishedBeforeMs() int64 {
@@ -5940,7 +6181,7 @@ type Contradiction struct {
 
 func (x *Contradiction) Reset() {
 	*x = Contradiction{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5952,7 +6193,7 @@ func (x *Contradiction) String() string {
 func (*Contradiction) ProtoMessage() {}
 
 func (x *Contradiction) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5965,7 +6206,7 @@ func (x *Contradiction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contradiction.ProtoReflect.Descriptor instead.
 func (*Contradiction) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Contradiction) GetPaymentId() []byte {
@@ -6008,7 +6249,7 @@ type BumpEpoch struct {
 
 func (x *BumpEpoch) Reset() {
 	*x = BumpEpoch{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6020,7 +6261,7 @@ func (x *BumpEpoch) String() string {
 func (*BumpEpoch) ProtoMessage() {}
 
 func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6033,7 +6274,7 @@ func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BumpEpoch.ProtoReflect.Descriptor instead.
 func (*BumpEpoch) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *BumpEpoch) GetReferencesAbove() uint64 {
@@ -6069,7 +6310,7 @@ type RaiseReferenceRange struct {
 
 func (x *RaiseReferenceRange) Reset() {
 	*x = RaiseReferenceRange{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6081,7 +6322,7 @@ func (x *RaiseReferenceRange) String() string {
 func (*RaiseReferenceRange) ProtoMessage() {}
 
 func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6094,7 +6335,7 @@ func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseReferenceRange.ProtoReflect.Descriptor instead.
 func (*RaiseReferenceRange) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RaiseReferenceRange) GetRange() uint32 {
@@ -6131,7 +6372,7 @@ type PutAuthority struct {
 
 func (x *PutAuthority) Reset() {
 	*x = PutAuthority{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6143,7 +6384,7 @@ func (x *PutAuthority) String() string {
 func (*PutAuthority) ProtoMessage() {}
 
 func (x *PutAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6156,7 +6397,7 @@ func (x *PutAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAuthority.ProtoReflect.Descriptor instead.
 func (*PutAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PutAuthority) GetId() uint32 {
@@ -6190,7 +6431,7 @@ type IssueFrom struct {
 
 func (x *IssueFrom) Reset() {
 	*x = IssueFrom{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6202,7 +6443,7 @@ func (x *IssueFrom) String() string {
 func (*IssueFrom) ProtoMessage() {}
 
 func (x *IssueFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6215,7 +6456,7 @@ func (x *IssueFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueFrom.ProtoReflect.Descriptor instead.
 func (*IssueFrom) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *IssueFrom) GetId() uint32 {
@@ -6235,7 +6476,7 @@ type DropAuthority struct {
 
 func (x *DropAuthority) Reset() {
 	*x = DropAuthority{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6247,7 +6488,7 @@ func (x *DropAuthority) String() string {
 func (*DropAuthority) ProtoMessage() {}
 
 func (x *DropAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6260,7 +6501,7 @@ func (x *DropAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuthority.ProtoReflect.Descriptor instead.
 func (*DropAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *DropAuthority) GetId() uint32 {
@@ -6284,7 +6525,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6296,7 +6537,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6309,7 +6550,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PutToken) GetId() []byte {
@@ -6360,7 +6601,7 @@ type Enrol struct {
 
 func (x *Enrol) Reset() {
 	*x = Enrol{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6372,7 +6613,7 @@ func (x *Enrol) String() string {
 func (*Enrol) ProtoMessage() {}
 
 func (x *Enrol) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6385,7 +6626,7 @@ func (x *Enrol) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrol.ProtoReflect.Descriptor instead.
 func (*Enrol) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Enrol) GetToken() []byte {
@@ -6421,7 +6662,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6433,7 +6674,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6446,7 +6687,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PutNode) GetNode() uint32 {
@@ -6480,7 +6721,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6492,7 +6733,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6505,7 +6746,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RemoveNode) GetNode() uint32 {
@@ -6536,7 +6777,7 @@ type PutWish struct {
 
 func (x *PutWish) Reset() {
 	*x = PutWish{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6548,7 +6789,7 @@ func (x *PutWish) String() string {
 func (*PutWish) ProtoMessage() {}
 
 func (x *PutWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6561,7 +6802,7 @@ func (x *PutWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWish.ProtoReflect.Descriptor instead.
 func (*PutWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PutWish) GetLever() Lever {
@@ -6632,7 +6873,7 @@ type ApproveWish struct {
 
 func (x *ApproveWish) Reset() {
 	*x = ApproveWish{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6644,7 +6885,7 @@ func (x *ApproveWish) String() string {
 func (*ApproveWish) ProtoMessage() {}
 
 func (x *ApproveWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6657,7 +6898,7 @@ func (x *ApproveWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveWish.ProtoReflect.Descriptor instead.
 func (*ApproveWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ApproveWish) GetLever() Lever {
@@ -6690,7 +6931,7 @@ type LapseWishes struct {
 
 func (x *LapseWishes) Reset() {
 	*x = LapseWishes{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6702,7 +6943,7 @@ func (x *LapseWishes) String() string {
 func (*LapseWishes) ProtoMessage() {}
 
 func (x *LapseWishes) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6715,7 +6956,7 @@ func (x *LapseWishes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LapseWishes.ProtoReflect.Descriptor instead.
 func (*LapseWishes) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 // DrainNode stops sending customers to a member, or resumes it.
@@ -6731,7 +6972,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6743,7 +6984,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6756,7 +6997,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *DrainNode) GetNode() uint32 {
@@ -6800,7 +7041,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6812,7 +7053,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6825,7 +7066,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Note) GetVerb() string {
@@ -6870,7 +7111,7 @@ type AddOperator struct {
 
 func (x *AddOperator) Reset() {
 	*x = AddOperator{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6882,7 +7123,7 @@ func (x *AddOperator) String() string {
 func (*AddOperator) ProtoMessage() {}
 
 func (x *AddOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6895,7 +7136,7 @@ func (x *AddOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddOperator.ProtoReflect.Descriptor instead.
 func (*AddOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *AddOperator) GetName() string {
@@ -6945,7 +7186,7 @@ type RemoveOperator struct {
 
 func (x *RemoveOperator) Reset() {
 	*x = RemoveOperator{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6957,7 +7198,7 @@ func (x *RemoveOperator) String() string {
 func (*RemoveOperator) ProtoMessage() {}
 
 func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6970,7 +7211,7 @@ func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOperator.ProtoReflect.Descriptor instead.
 func (*RemoveOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RemoveOperator) GetName() string {
@@ -6999,15 +7240,16 @@ type SetApprovalRule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	On            bool                   `protobuf:"varint,1,opt,name=on,proto3" json:"on,omitempty"`
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	Operator      string                 `protobuf:"bytes,3,opt,name=operator,proto3" json:"operator,omitempty"` // empty: a node's flag, which only turns on a rule that nobody has decided about
-	Imports       bool                   `protobuf:"varint,4,opt,name=imports,proto3" json:"imports,omitempty"`  // with on: also for lines of imports that widen access. From Batch.version 22 on.
+	Operator      string                 `protobuf:"bytes,3,opt,name=operator,proto3" json:"operator,omitempty"`                        // empty: a node's flag, which only turns on a rule that nobody has decided about
+	Imports       bool                   `protobuf:"varint,4,opt,name=imports,proto3" json:"imports,omitempty"`                         // with on: also for lines of imports that widen access. From Batch.version 22 on.
+	NewRecords    bool                   `protobuf:"varint,5,opt,name=new_records,json=newRecords,proto3" json:"new_records,omitempty"` // with on: also for new customers and partners, and so for imports. From Batch.version 28 on.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetApprovalRule) Reset() {
 	*x = SetApprovalRule{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7019,7 +7261,7 @@ func (x *SetApprovalRule) String() string {
 func (*SetApprovalRule) ProtoMessage() {}
 
 func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7032,7 +7274,7 @@ func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetApprovalRule.ProtoReflect.Descriptor instead.
 func (*SetApprovalRule) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *SetApprovalRule) GetOn() bool {
@@ -7063,6 +7305,13 @@ func (x *SetApprovalRule) GetImports() bool {
 	return false
 }
 
+func (x *SetApprovalRule) GetNewRecords() bool {
+	if x != nil {
+		return x.NewRecords
+	}
+	return false
+}
+
 // DecideRequest approves or rejects a command that waits for a second operator.
 type DecideRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7070,13 +7319,14 @@ type DecideRequest struct {
 	Approve       bool                   `protobuf:"varint,2,opt,name=approve,proto3" json:"approve,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	Withdraw      bool                   `protobuf:"varint,5,opt,name=withdraw,proto3" json:"withdraw,omitempty"` // the request is that of an import, and was approved. From Batch.version 28 on.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7088,7 +7338,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7101,7 +7351,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DecideRequest) GetNumber() uint64 {
@@ -7132,6 +7382,13 @@ func (x *DecideRequest) GetOperator() string {
 	return ""
 }
 
+func (x *DecideRequest) GetWithdraw() bool {
+	if x != nil {
+		return x.Withdraw
+	}
+	return false
+}
+
 // SignOutOfConsole ends a session in the operators' console. The times are seconds since 1970 by the time of day, as in its cookie.
 type SignOutOfConsole struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7145,7 +7402,7 @@ type SignOutOfConsole struct {
 
 func (x *SignOutOfConsole) Reset() {
 	*x = SignOutOfConsole{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7157,7 +7414,7 @@ func (x *SignOutOfConsole) String() string {
 func (*SignOutOfConsole) ProtoMessage() {}
 
 func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7170,7 +7427,7 @@ func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutOfConsole.ProtoReflect.Descriptor instead.
 func (*SignOutOfConsole) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *SignOutOfConsole) GetToken() string {
@@ -7210,7 +7467,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7222,7 +7479,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7235,7 +7492,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 // NoteArchive records that the leader has opened an archive.
@@ -7249,7 +7506,7 @@ type NoteArchive struct {
 
 func (x *NoteArchive) Reset() {
 	*x = NoteArchive{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7261,7 +7518,7 @@ func (x *NoteArchive) String() string {
 func (*NoteArchive) ProtoMessage() {}
 
 func (x *NoteArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7274,7 +7531,7 @@ func (x *NoteArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteArchive.ProtoReflect.Descriptor instead.
 func (*NoteArchive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *NoteArchive) GetJournalId() uint64 {
@@ -7302,7 +7559,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7314,7 +7571,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7327,7 +7584,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -7356,7 +7613,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7368,7 +7625,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7381,7 +7638,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -7413,7 +7670,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7425,7 +7682,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7438,7 +7695,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -7481,7 +7738,7 @@ type MoveLane struct {
 
 func (x *MoveLane) Reset() {
 	*x = MoveLane{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7493,7 +7750,7 @@ func (x *MoveLane) String() string {
 func (*MoveLane) ProtoMessage() {}
 
 func (x *MoveLane) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7506,7 +7763,7 @@ func (x *MoveLane) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLane.ProtoReflect.Descriptor instead.
 func (*MoveLane) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *MoveLane) GetPartner() uint32 {
@@ -7541,7 +7798,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7553,7 +7810,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7566,7 +7823,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -7592,7 +7849,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7604,7 +7861,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7617,7 +7874,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -7660,7 +7917,7 @@ type RecordSeats struct {
 
 func (x *RecordSeats) Reset() {
 	*x = RecordSeats{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7672,7 +7929,7 @@ func (x *RecordSeats) String() string {
 func (*RecordSeats) ProtoMessage() {}
 
 func (x *RecordSeats) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7685,7 +7942,7 @@ func (x *RecordSeats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordSeats.ProtoReflect.Descriptor instead.
 func (*RecordSeats) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RecordSeats) GetLatencyMs() uint32 {
@@ -7731,7 +7988,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7743,7 +8000,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7756,7 +8013,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -7854,7 +8111,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7866,7 +8123,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7879,7 +8136,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -7911,7 +8168,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7923,7 +8180,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7936,7 +8193,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -7992,7 +8249,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8004,7 +8261,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8017,7 +8274,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -8098,7 +8355,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8110,7 +8367,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8123,7 +8380,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -8210,7 +8467,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8222,7 +8479,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8235,7 +8492,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -8286,7 +8543,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8298,7 +8555,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8311,7 +8568,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -8352,7 +8609,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8364,7 +8621,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8377,7 +8634,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -8448,7 +8705,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8460,7 +8717,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8473,7 +8730,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -8532,7 +8789,7 @@ type CloseManyContradictions struct {
 
 func (x *CloseManyContradictions) Reset() {
 	*x = CloseManyContradictions{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8544,7 +8801,7 @@ func (x *CloseManyContradictions) String() string {
 func (*CloseManyContradictions) ProtoMessage() {}
 
 func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8557,7 +8814,7 @@ func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseManyContradictions.ProtoReflect.Descriptor instead.
 func (*CloseManyContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *CloseManyContradictions) GetUntilMs() int64 {
@@ -8607,7 +8864,7 @@ type ReleaseHold struct {
 
 func (x *ReleaseHold) Reset() {
 	*x = ReleaseHold{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8619,7 +8876,7 @@ func (x *ReleaseHold) String() string {
 func (*ReleaseHold) ProtoMessage() {}
 
 func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8632,7 +8889,7 @@ func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseHold.ProtoReflect.Descriptor instead.
 func (*ReleaseHold) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ReleaseHold) GetReason() string {
@@ -8673,7 +8930,7 @@ type ResolveLost struct {
 
 func (x *ResolveLost) Reset() {
 	*x = ResolveLost{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8685,7 +8942,7 @@ func (x *ResolveLost) String() string {
 func (*ResolveLost) ProtoMessage() {}
 
 func (x *ResolveLost) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8698,7 +8955,7 @@ func (x *ResolveLost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveLost.ProtoReflect.Descriptor instead.
 func (*ResolveLost) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ResolveLost) GetPaymentIds() [][]byte {
@@ -8770,7 +9027,7 @@ type LostPayment struct {
 
 func (x *LostPayment) Reset() {
 	*x = LostPayment{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8782,7 +9039,7 @@ func (x *LostPayment) String() string {
 func (*LostPayment) ProtoMessage() {}
 
 func (x *LostPayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8795,7 +9052,7 @@ func (x *LostPayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostPayment.ProtoReflect.Descriptor instead.
 func (*LostPayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *LostPayment) GetBooking() *Difference {
@@ -8840,7 +9097,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8852,7 +9109,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8865,7 +9122,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Coverage) GetFromMs() int64 {
@@ -8920,7 +9177,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8932,7 +9189,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8945,7 +9202,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -8992,7 +9249,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9004,7 +9261,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9017,7 +9274,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -9078,7 +9335,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9090,7 +9347,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9103,7 +9360,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -9170,7 +9427,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9182,7 +9439,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9195,7 +9452,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -9253,7 +9510,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9265,7 +9522,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9278,7 +9535,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -9325,7 +9582,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9337,7 +9594,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9350,7 +9607,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -9406,7 +9663,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9418,7 +9675,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9431,7 +9688,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *BlockList) GetBlocks() []*ListedBlock {
@@ -9463,7 +9720,7 @@ type ListedBlock struct {
 
 func (x *ListedBlock) Reset() {
 	*x = ListedBlock{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9475,7 +9732,7 @@ func (x *ListedBlock) String() string {
 func (*ListedBlock) ProtoMessage() {}
 
 func (x *ListedBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9488,7 +9745,7 @@ func (x *ListedBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedBlock.ProtoReflect.Descriptor instead.
 func (*ListedBlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ListedBlock) GetNumber() uint64 {
@@ -9546,7 +9803,7 @@ type RemoveCustomer struct {
 
 func (x *RemoveCustomer) Reset() {
 	*x = RemoveCustomer{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9558,7 +9815,7 @@ func (x *RemoveCustomer) String() string {
 func (*RemoveCustomer) ProtoMessage() {}
 
 func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9571,7 +9828,7 @@ func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveCustomer.ProtoReflect.Descriptor instead.
 func (*RemoveCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RemoveCustomer) GetCustomer() uint64 {
@@ -9614,7 +9871,7 @@ type ReadmitCustomer struct {
 
 func (x *ReadmitCustomer) Reset() {
 	*x = ReadmitCustomer{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9626,7 +9883,7 @@ func (x *ReadmitCustomer) String() string {
 func (*ReadmitCustomer) ProtoMessage() {}
 
 func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9639,7 +9896,7 @@ func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitCustomer.ProtoReflect.Descriptor instead.
 func (*ReadmitCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ReadmitCustomer) GetCustomer() uint64 {
@@ -9685,7 +9942,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9697,7 +9954,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9710,7 +9967,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -9817,7 +10074,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9829,7 +10086,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9842,7 +10099,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -9890,7 +10147,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9902,7 +10159,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9915,7 +10172,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -9971,7 +10228,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9983,7 +10240,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9996,7 +10253,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -10038,7 +10295,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10050,7 +10307,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10063,7 +10320,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -10141,7 +10398,7 @@ type AllowImport struct {
 
 func (x *AllowImport) Reset() {
 	*x = AllowImport{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10153,7 +10410,7 @@ func (x *AllowImport) String() string {
 func (*AllowImport) ProtoMessage() {}
 
 func (x *AllowImport) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10166,7 +10423,7 @@ func (x *AllowImport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowImport.ProtoReflect.Descriptor instead.
 func (*AllowImport) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *AllowImport) GetFile() []byte {
@@ -10203,7 +10460,7 @@ type ImportMandates struct {
 
 func (x *ImportMandates) Reset() {
 	*x = ImportMandates{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10215,7 +10472,7 @@ func (x *ImportMandates) String() string {
 func (*ImportMandates) ProtoMessage() {}
 
 func (x *ImportMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10228,7 +10485,7 @@ func (x *ImportMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMandates.ProtoReflect.Descriptor instead.
 func (*ImportMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ImportMandates) GetFile() []byte {
@@ -10283,7 +10540,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10295,7 +10552,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10308,7 +10565,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Agreement) GetNumber() string {
@@ -10421,7 +10678,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10433,7 +10690,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10446,7 +10703,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{107}
+	return file_journal_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -10485,7 +10742,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10497,7 +10754,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10510,7 +10767,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{108}
+	return file_journal_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -10564,7 +10821,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10576,7 +10833,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10589,7 +10846,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{109}
+	return file_journal_proto_rawDescGZIP(), []int{112}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -10616,7 +10873,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10628,7 +10885,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10641,7 +10898,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{110}
+	return file_journal_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -10760,7 +11017,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10772,7 +11029,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10785,7 +11042,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{111}
+	return file_journal_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -10858,7 +11115,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10870,7 +11127,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10883,7 +11140,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{112}
+	return file_journal_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -10933,7 +11190,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10945,7 +11202,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10958,7 +11215,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{113}
+	return file_journal_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -11003,7 +11260,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11015,7 +11272,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11028,7 +11285,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{114}
+	return file_journal_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -11086,7 +11343,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11098,7 +11355,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11111,7 +11368,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{115}
+	return file_journal_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Plan) GetName() string {
@@ -11204,7 +11461,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11216,7 +11473,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11229,7 +11486,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{116}
+	return file_journal_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -11276,7 +11533,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11288,7 +11545,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11301,7 +11558,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{117}
+	return file_journal_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -11364,7 +11621,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11376,7 +11633,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11389,7 +11646,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{118}
+	return file_journal_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -11418,7 +11675,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11430,7 +11687,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11443,7 +11700,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{119}
+	return file_journal_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -11484,7 +11741,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[120]
+	mi := &file_journal_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11496,7 +11753,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[120]
+	mi := &file_journal_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11509,7 +11766,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{120}
+	return file_journal_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -11578,7 +11835,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[121]
+	mi := &file_journal_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11590,7 +11847,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[121]
+	mi := &file_journal_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11603,7 +11860,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{121}
+	return file_journal_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -11633,7 +11890,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[122]
+	mi := &file_journal_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11645,7 +11902,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[122]
+	mi := &file_journal_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11658,7 +11915,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{122}
+	return file_journal_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -11702,7 +11959,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[123]
+	mi := &file_journal_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11714,7 +11971,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[123]
+	mi := &file_journal_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11727,7 +11984,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{123}
+	return file_journal_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -11771,7 +12028,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[124]
+	mi := &file_journal_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11783,7 +12040,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[124]
+	mi := &file_journal_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11796,7 +12053,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{124}
+	return file_journal_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -11838,7 +12095,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[125]
+	mi := &file_journal_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11850,7 +12107,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[125]
+	mi := &file_journal_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11863,7 +12120,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{125}
+	return file_journal_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -11891,7 +12148,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[126]
+	mi := &file_journal_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11903,7 +12160,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[126]
+	mi := &file_journal_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11916,7 +12173,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{126}
+	return file_journal_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -11946,7 +12203,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[127]
+	mi := &file_journal_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11958,7 +12215,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[127]
+	mi := &file_journal_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11971,7 +12228,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{127}
+	return file_journal_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -12025,7 +12282,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[128]
+	mi := &file_journal_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12037,7 +12294,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[128]
+	mi := &file_journal_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12050,7 +12307,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{128}
+	return file_journal_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -12306,7 +12563,7 @@ const file_journal_proto_rawDesc = "" +
 	"phoneWaits\x12\x1e\n" +
 	"\n" +
 	"successors\x18\f \x03(\fR\n" +
-	"successors\"\xc1\x02\n" +
+	"successors\"\xf9\x02\n" +
 	"\rImportHistory\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x129\n" +
 	"\x06former\x18\x02 \x03(\v2!.netbank.journal.FormerCredentialR\x06former\x12\x18\n" +
@@ -12320,7 +12577,11 @@ const file_journal_proto_rawDesc = "" +
 	"incomplete\x12-\n" +
 	"\x12awaits_fingerprint\x18\a \x01(\bR\x11awaitsFingerprint\x12\x1f\n" +
 	"\vphone_waits\x18\b \x01(\bR\n" +
-	"phoneWaits\"\xaa\x01\n" +
+	"phoneWaits\x126\n" +
+	"\x06fields\x18\t \x03(\v2\x1e.netbank.journal.FieldRevisionR\x06fields\"?\n" +
+	"\rFieldRevision\x12\x14\n" +
+	"\x05field\x18\x01 \x01(\tR\x05field\x12\x18\n" +
+	"\achanges\x18\x02 \x01(\x04R\achanges\"\xaa\x01\n" +
 	"\x10FormerCredential\x12/\n" +
 	"\x06secret\x18\x01 \x01(\x0e2\x17.netbank.journal.SecretR\x06secret\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
@@ -12339,10 +12600,25 @@ const file_journal_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x12\x14\n" +
-	"\x05scope\x18\x04 \x01(\x06R\x05scope\"?\n" +
+	"\x05scope\x18\x04 \x01(\x06R\x05scope\"x\n" +
 	"\rListWidenings\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\fR\x06digest\x12\x16\n" +
-	"\x06values\x18\x02 \x03(\fR\x06values\"g\n" +
+	"\x06values\x18\x02 \x03(\fR\x06values\x127\n" +
+	"\achanges\x18\x03 \x03(\v2\x1d.netbank.journal.ListedChangeR\achanges\"\x98\x01\n" +
+	"\fListedChange\x12\x16\n" +
+	"\x06digest\x18\x01 \x01(\fR\x06digest\x12\x18\n" +
+	"\apartner\x18\x02 \x01(\bR\apartner\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\x04R\x02id\x12\x14\n" +
+	"\x05field\x18\x04 \x01(\tR\x05field\x12\x1a\n" +
+	"\brevision\x18\x05 \x01(\x06R\brevision\x12\x14\n" +
+	"\x05parts\x18\x06 \x03(\x06R\x05parts\"\xac\x01\n" +
+	"\fListDecision\x12\x1a\n" +
+	"\bapproved\x18\x01 \x01(\x04R\bapproved\x12\x1a\n" +
+	"\brejected\x18\x02 \x01(\x04R\brejected\x12\x18\n" +
+	"\arequest\x18\x03 \x01(\x04R\arequest\x12\x16\n" +
+	"\x06detail\x18\x04 \x01(\tR\x06detail\x12\x1a\n" +
+	"\boperator\x18\x05 \x01(\tR\boperator\x12\x16\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\"g\n" +
 	"\aAccount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\x12\x14\n" +
@@ -12647,17 +12923,20 @@ const file_journal_proto_rawDesc = "" +
 	"\x0eRemoveOperator\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x03 \x01(\tR\boperator\"o\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\"\x90\x01\n" +
 	"\x0fSetApprovalRule\x12\x0e\n" +
 	"\x02on\x18\x01 \x01(\bR\x02on\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
 	"\boperator\x18\x03 \x01(\tR\boperator\x12\x18\n" +
-	"\aimports\x18\x04 \x01(\bR\aimports\"u\n" +
+	"\aimports\x18\x04 \x01(\bR\aimports\x12\x1f\n" +
+	"\vnew_records\x18\x05 \x01(\bR\n" +
+	"newRecords\"\x91\x01\n" +
 	"\rDecideRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
 	"\aapprove\x18\x02 \x01(\bR\aapprove\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x04 \x01(\tR\boperator\"t\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\x12\x1a\n" +
+	"\bwithdraw\x18\x05 \x01(\bR\bwithdraw\"t\n" +
 	"\x10SignOutOfConsole\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x18\n" +
 	"\asession\x18\x02 \x01(\tR\asession\x12\x1b\n" +
@@ -13182,7 +13461,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 129)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 132)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(Person)(0),                     // 1: netbank.journal.Person
@@ -13201,291 +13480,296 @@ var file_journal_proto_goTypes = []any{
 	(*PutCustomer)(nil),             // 14: netbank.journal.PutCustomer
 	(*ImportLine)(nil),              // 15: netbank.journal.ImportLine
 	(*ImportHistory)(nil),           // 16: netbank.journal.ImportHistory
-	(*FormerCredential)(nil),        // 17: netbank.journal.FormerCredential
-	(*AllowWidening)(nil),           // 18: netbank.journal.AllowWidening
-	(*WidenedRecord)(nil),           // 19: netbank.journal.WidenedRecord
-	(*ListWidenings)(nil),           // 20: netbank.journal.ListWidenings
-	(*Account)(nil),                 // 21: netbank.journal.Account
-	(*PutKey)(nil),                  // 22: netbank.journal.PutKey
-	(*KeepKey)(nil),                 // 23: netbank.journal.KeepKey
-	(*CreatePayment)(nil),           // 24: netbank.journal.CreatePayment
-	(*CancelPayment)(nil),           // 25: netbank.journal.CancelPayment
-	(*Deny)(nil),                    // 26: netbank.journal.Deny
-	(*Authorise)(nil),               // 27: netbank.journal.Authorise
-	(*Proof)(nil),                   // 28: netbank.journal.Proof
-	(*NotSent)(nil),                 // 29: netbank.journal.NotSent
-	(*Settle)(nil),                  // 30: netbank.journal.Settle
-	(*RecordAnswer)(nil),            // 31: netbank.journal.RecordAnswer
-	(*Recheck)(nil),                 // 32: netbank.journal.Recheck
-	(*MarkInDoubt)(nil),             // 33: netbank.journal.MarkInDoubt
-	(*BeginReversal)(nil),           // 34: netbank.journal.BeginReversal
-	(*Reversed)(nil),                // 35: netbank.journal.Reversed
-	(*Expire)(nil),                  // 36: netbank.journal.Expire
-	(*Attempt)(nil),                 // 37: netbank.journal.Attempt
-	(*NoteFailures)(nil),            // 38: netbank.journal.NoteFailures
-	(*NoticesSent)(nil),             // 39: netbank.journal.NoticesSent
-	(*FactorPassed)(nil),            // 40: netbank.journal.FactorPassed
-	(*SignIn)(nil),                  // 41: netbank.journal.SignIn
-	(*ChangePassword)(nil),          // 42: netbank.journal.ChangePassword
-	(*ResetPassword)(nil),           // 43: netbank.journal.ResetPassword
-	(*IssueResetCode)(nil),          // 44: netbank.journal.IssueResetCode
-	(*ResetGuard)(nil),              // 45: netbank.journal.ResetGuard
-	(*UnlockPassword)(nil),          // 46: netbank.journal.UnlockPassword
-	(*Freeze)(nil),                  // 47: netbank.journal.Freeze
-	(*RehashPassword)(nil),          // 48: netbank.journal.RehashPassword
-	(*EndSession)(nil),              // 49: netbank.journal.EndSession
-	(*Unlock)(nil),                  // 50: netbank.journal.Unlock
-	(*OutboxDone)(nil),              // 51: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),            // 52: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),          // 53: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),                   // 54: netbank.journal.Prune
-	(*Contradiction)(nil),           // 55: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),               // 56: netbank.journal.BumpEpoch
-	(*RaiseReferenceRange)(nil),     // 57: netbank.journal.RaiseReferenceRange
-	(*PutAuthority)(nil),            // 58: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),               // 59: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),           // 60: netbank.journal.DropAuthority
-	(*PutToken)(nil),                // 61: netbank.journal.PutToken
-	(*Enrol)(nil),                   // 62: netbank.journal.Enrol
-	(*PutNode)(nil),                 // 63: netbank.journal.PutNode
-	(*RemoveNode)(nil),              // 64: netbank.journal.RemoveNode
-	(*PutWish)(nil),                 // 65: netbank.journal.PutWish
-	(*ApproveWish)(nil),             // 66: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),             // 67: netbank.journal.LapseWishes
-	(*DrainNode)(nil),               // 68: netbank.journal.DrainNode
-	(*Note)(nil),                    // 69: netbank.journal.Note
-	(*AddOperator)(nil),             // 70: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),          // 71: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),         // 72: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),           // 73: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),        // 74: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),              // 75: netbank.journal.NoteBackup
-	(*NoteArchive)(nil),             // 76: netbank.journal.NoteArchive
-	(*Arrive)(nil),                  // 77: netbank.journal.Arrive
-	(*Enter)(nil),                   // 78: netbank.journal.Enter
-	(*MoveLine)(nil),                // 79: netbank.journal.MoveLine
-	(*MoveLane)(nil),                // 80: netbank.journal.MoveLane
-	(*FindLimit)(nil),               // 81: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),       // 82: netbank.journal.RecordCoreProfile
-	(*RecordSeats)(nil),             // 83: netbank.journal.RecordSeats
-	(*PutPolicy)(nil),               // 84: netbank.journal.PutPolicy
-	(*Weight)(nil),                  // 85: netbank.journal.Weight
-	(*SendCode)(nil),                // 86: netbank.journal.SendCode
-	(*PutPasskey)(nil),              // 87: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),         // 88: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),             // 89: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),            // 90: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),         // 91: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil),     // 92: netbank.journal.CloseContradictions
-	(*CloseManyContradictions)(nil), // 93: netbank.journal.CloseManyContradictions
-	(*ReleaseHold)(nil),             // 94: netbank.journal.ReleaseHold
-	(*ResolveLost)(nil),             // 95: netbank.journal.ResolveLost
-	(*LostPayment)(nil),             // 96: netbank.journal.LostPayment
-	(*Coverage)(nil),                // 97: netbank.journal.Coverage
-	(*ListDifferences)(nil),         // 98: netbank.journal.ListDifferences
-	(*Difference)(nil),              // 99: netbank.journal.Difference
-	(*Reconciled)(nil),              // 100: netbank.journal.Reconciled
-	(*Resolve)(nil),                 // 101: netbank.journal.Resolve
-	(*ApproveResolution)(nil),       // 102: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),           // 103: netbank.journal.BlockCustomer
-	(*BlockList)(nil),               // 104: netbank.journal.BlockList
-	(*ListedBlock)(nil),             // 105: netbank.journal.ListedBlock
-	(*RemoveCustomer)(nil),          // 106: netbank.journal.RemoveCustomer
-	(*ReadmitCustomer)(nil),         // 107: netbank.journal.ReadmitCustomer
-	(*RecoverCustomer)(nil),         // 108: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 109: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 110: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 111: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 112: netbank.journal.ConsentMandate
-	(*AllowImport)(nil),             // 113: netbank.journal.AllowImport
-	(*ImportMandates)(nil),          // 114: netbank.journal.ImportMandates
-	(*Agreement)(nil),               // 115: netbank.journal.Agreement
-	(*ActivateMandate)(nil),         // 116: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 117: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 118: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 119: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 120: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 121: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 122: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 123: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 124: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 125: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 126: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 127: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 128: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 129: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 130: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 131: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 132: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 133: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 134: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 135: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 136: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 137: netbank.journal.RecordMinute
+	(*FieldRevision)(nil),           // 17: netbank.journal.FieldRevision
+	(*FormerCredential)(nil),        // 18: netbank.journal.FormerCredential
+	(*AllowWidening)(nil),           // 19: netbank.journal.AllowWidening
+	(*WidenedRecord)(nil),           // 20: netbank.journal.WidenedRecord
+	(*ListWidenings)(nil),           // 21: netbank.journal.ListWidenings
+	(*ListedChange)(nil),            // 22: netbank.journal.ListedChange
+	(*ListDecision)(nil),            // 23: netbank.journal.ListDecision
+	(*Account)(nil),                 // 24: netbank.journal.Account
+	(*PutKey)(nil),                  // 25: netbank.journal.PutKey
+	(*KeepKey)(nil),                 // 26: netbank.journal.KeepKey
+	(*CreatePayment)(nil),           // 27: netbank.journal.CreatePayment
+	(*CancelPayment)(nil),           // 28: netbank.journal.CancelPayment
+	(*Deny)(nil),                    // 29: netbank.journal.Deny
+	(*Authorise)(nil),               // 30: netbank.journal.Authorise
+	(*Proof)(nil),                   // 31: netbank.journal.Proof
+	(*NotSent)(nil),                 // 32: netbank.journal.NotSent
+	(*Settle)(nil),                  // 33: netbank.journal.Settle
+	(*RecordAnswer)(nil),            // 34: netbank.journal.RecordAnswer
+	(*Recheck)(nil),                 // 35: netbank.journal.Recheck
+	(*MarkInDoubt)(nil),             // 36: netbank.journal.MarkInDoubt
+	(*BeginReversal)(nil),           // 37: netbank.journal.BeginReversal
+	(*Reversed)(nil),                // 38: netbank.journal.Reversed
+	(*Expire)(nil),                  // 39: netbank.journal.Expire
+	(*Attempt)(nil),                 // 40: netbank.journal.Attempt
+	(*NoteFailures)(nil),            // 41: netbank.journal.NoteFailures
+	(*NoticesSent)(nil),             // 42: netbank.journal.NoticesSent
+	(*FactorPassed)(nil),            // 43: netbank.journal.FactorPassed
+	(*SignIn)(nil),                  // 44: netbank.journal.SignIn
+	(*ChangePassword)(nil),          // 45: netbank.journal.ChangePassword
+	(*ResetPassword)(nil),           // 46: netbank.journal.ResetPassword
+	(*IssueResetCode)(nil),          // 47: netbank.journal.IssueResetCode
+	(*ResetGuard)(nil),              // 48: netbank.journal.ResetGuard
+	(*UnlockPassword)(nil),          // 49: netbank.journal.UnlockPassword
+	(*Freeze)(nil),                  // 50: netbank.journal.Freeze
+	(*RehashPassword)(nil),          // 51: netbank.journal.RehashPassword
+	(*EndSession)(nil),              // 52: netbank.journal.EndSession
+	(*Unlock)(nil),                  // 53: netbank.journal.Unlock
+	(*OutboxDone)(nil),              // 54: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),            // 55: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),          // 56: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),                   // 57: netbank.journal.Prune
+	(*Contradiction)(nil),           // 58: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),               // 59: netbank.journal.BumpEpoch
+	(*RaiseReferenceRange)(nil),     // 60: netbank.journal.RaiseReferenceRange
+	(*PutAuthority)(nil),            // 61: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),               // 62: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),           // 63: netbank.journal.DropAuthority
+	(*PutToken)(nil),                // 64: netbank.journal.PutToken
+	(*Enrol)(nil),                   // 65: netbank.journal.Enrol
+	(*PutNode)(nil),                 // 66: netbank.journal.PutNode
+	(*RemoveNode)(nil),              // 67: netbank.journal.RemoveNode
+	(*PutWish)(nil),                 // 68: netbank.journal.PutWish
+	(*ApproveWish)(nil),             // 69: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),             // 70: netbank.journal.LapseWishes
+	(*DrainNode)(nil),               // 71: netbank.journal.DrainNode
+	(*Note)(nil),                    // 72: netbank.journal.Note
+	(*AddOperator)(nil),             // 73: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),          // 74: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),         // 75: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),           // 76: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),        // 77: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),              // 78: netbank.journal.NoteBackup
+	(*NoteArchive)(nil),             // 79: netbank.journal.NoteArchive
+	(*Arrive)(nil),                  // 80: netbank.journal.Arrive
+	(*Enter)(nil),                   // 81: netbank.journal.Enter
+	(*MoveLine)(nil),                // 82: netbank.journal.MoveLine
+	(*MoveLane)(nil),                // 83: netbank.journal.MoveLane
+	(*FindLimit)(nil),               // 84: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),       // 85: netbank.journal.RecordCoreProfile
+	(*RecordSeats)(nil),             // 86: netbank.journal.RecordSeats
+	(*PutPolicy)(nil),               // 87: netbank.journal.PutPolicy
+	(*Weight)(nil),                  // 88: netbank.journal.Weight
+	(*SendCode)(nil),                // 89: netbank.journal.SendCode
+	(*PutPasskey)(nil),              // 90: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),         // 91: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),             // 92: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),            // 93: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),         // 94: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil),     // 95: netbank.journal.CloseContradictions
+	(*CloseManyContradictions)(nil), // 96: netbank.journal.CloseManyContradictions
+	(*ReleaseHold)(nil),             // 97: netbank.journal.ReleaseHold
+	(*ResolveLost)(nil),             // 98: netbank.journal.ResolveLost
+	(*LostPayment)(nil),             // 99: netbank.journal.LostPayment
+	(*Coverage)(nil),                // 100: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 101: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 102: netbank.journal.Difference
+	(*Reconciled)(nil),              // 103: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 104: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 105: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 106: netbank.journal.BlockCustomer
+	(*BlockList)(nil),               // 107: netbank.journal.BlockList
+	(*ListedBlock)(nil),             // 108: netbank.journal.ListedBlock
+	(*RemoveCustomer)(nil),          // 109: netbank.journal.RemoveCustomer
+	(*ReadmitCustomer)(nil),         // 110: netbank.journal.ReadmitCustomer
+	(*RecoverCustomer)(nil),         // 111: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 112: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 113: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 114: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 115: netbank.journal.ConsentMandate
+	(*AllowImport)(nil),             // 116: netbank.journal.AllowImport
+	(*ImportMandates)(nil),          // 117: netbank.journal.ImportMandates
+	(*Agreement)(nil),               // 118: netbank.journal.Agreement
+	(*ActivateMandate)(nil),         // 119: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 120: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 121: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 122: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 123: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 124: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 125: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 126: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 127: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 128: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 129: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 130: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 131: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 132: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 133: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 134: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 135: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 136: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 137: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 138: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 139: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 140: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
 	11,  // 1: netbank.journal.Command.put_partner:type_name -> netbank.journal.PutPartner
 	12,  // 2: netbank.journal.Command.lock_partner:type_name -> netbank.journal.LockPartner
 	14,  // 3: netbank.journal.Command.put_customer:type_name -> netbank.journal.PutCustomer
-	22,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
-	23,  // 5: netbank.journal.Command.keep_key:type_name -> netbank.journal.KeepKey
-	24,  // 6: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
-	25,  // 7: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
-	27,  // 8: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
-	29,  // 9: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
-	30,  // 10: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
-	33,  // 11: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
-	34,  // 12: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
-	35,  // 13: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
-	36,  // 14: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
-	37,  // 15: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
-	38,  // 16: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
-	39,  // 17: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
-	41,  // 18: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	49,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	50,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	51,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	54,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	55,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	56,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
-	57,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
-	40,  // 26: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	58,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	59,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	60,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	61,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	62,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	63,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	64,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	65,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	66,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	67,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	68,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	69,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	70,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	71,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	72,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	73,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	74,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	77,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	78,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	82,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	83,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
-	79,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	81,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	86,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	87,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	89,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	90,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	91,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	43,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
-	44,  // 56: netbank.journal.Command.issue_reset_code:type_name -> netbank.journal.IssueResetCode
-	46,  // 57: netbank.journal.Command.unlock_password:type_name -> netbank.journal.UnlockPassword
-	47,  // 58: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
-	42,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	84,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	92,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	103, // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	108, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	106, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
-	107, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
-	109, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	31,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	32,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	98,  // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	100, // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	94,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	95,  // 72: netbank.journal.Command.resolve_lost:type_name -> netbank.journal.ResolveLost
-	26,  // 73: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
-	93,  // 74: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	101, // 75: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	102, // 76: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	110, // 77: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	112, // 78: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	116, // 79: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	113, // 80: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
-	18,  // 81: netbank.journal.Command.allow_widening:type_name -> netbank.journal.AllowWidening
-	20,  // 82: netbank.journal.Command.list_widenings:type_name -> netbank.journal.ListWidenings
-	114, // 83: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
-	117, // 84: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	118, // 85: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	119, // 86: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	120, // 87: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	121, // 88: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	123, // 89: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	134, // 90: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	135, // 91: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	137, // 92: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	125, // 93: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	126, // 94: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	127, // 95: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	128, // 96: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	129, // 97: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	131, // 98: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	132, // 99: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	133, // 100: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	75,  // 101: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	76,  // 102: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	52,  // 103: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	53,  // 104: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	48,  // 105: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	88,  // 106: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	25,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
+	26,  // 5: netbank.journal.Command.keep_key:type_name -> netbank.journal.KeepKey
+	27,  // 6: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
+	28,  // 7: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
+	30,  // 8: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
+	32,  // 9: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
+	33,  // 10: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
+	36,  // 11: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
+	37,  // 12: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
+	38,  // 13: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
+	39,  // 14: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
+	40,  // 15: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
+	41,  // 16: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
+	42,  // 17: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
+	44,  // 18: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
+	52,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	53,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	54,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	57,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	58,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	59,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	60,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
+	43,  // 26: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
+	61,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	62,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	63,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	64,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	65,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	66,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	67,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	68,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	69,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	70,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	71,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	72,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	73,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	74,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	75,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	76,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	77,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	80,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	81,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	85,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	86,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
+	82,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	84,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	89,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	90,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	92,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	93,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	94,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	46,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
+	47,  // 56: netbank.journal.Command.issue_reset_code:type_name -> netbank.journal.IssueResetCode
+	49,  // 57: netbank.journal.Command.unlock_password:type_name -> netbank.journal.UnlockPassword
+	50,  // 58: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	45,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	87,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	95,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	106, // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	111, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	109, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
+	110, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
+	112, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	34,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	35,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	101, // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	103, // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	97,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	98,  // 72: netbank.journal.Command.resolve_lost:type_name -> netbank.journal.ResolveLost
+	29,  // 73: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
+	96,  // 74: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	104, // 75: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	105, // 76: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	113, // 77: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	115, // 78: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	119, // 79: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	116, // 80: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
+	19,  // 81: netbank.journal.Command.allow_widening:type_name -> netbank.journal.AllowWidening
+	21,  // 82: netbank.journal.Command.list_widenings:type_name -> netbank.journal.ListWidenings
+	117, // 83: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
+	120, // 84: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	121, // 85: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	122, // 86: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	123, // 87: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	124, // 88: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	126, // 89: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	137, // 90: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	138, // 91: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	140, // 92: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	128, // 93: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	129, // 94: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	130, // 95: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	131, // 96: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	132, // 97: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	134, // 98: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	135, // 99: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	136, // 100: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	78,  // 101: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	79,  // 102: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	55,  // 103: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	56,  // 104: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	51,  // 105: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	91,  // 106: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
 	13,  // 107: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
 	0,   // 108: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
 	15,  // 109: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
-	21,  // 110: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	24,  // 110: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
 	1,   // 111: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
 	15,  // 112: netbank.journal.PutCustomer.line:type_name -> netbank.journal.ImportLine
-	17,  // 113: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
+	18,  // 113: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
 	1,   // 114: netbank.journal.ImportHistory.person:type_name -> netbank.journal.Person
-	8,   // 115: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
-	19,  // 116: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
-	2,   // 117: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
-	2,   // 118: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 119: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 120: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 121: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 122: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 123: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	37,  // 124: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	2,   // 125: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	88,  // 126: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	2,   // 127: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
-	28,  // 128: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
-	5,   // 129: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 130: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 131: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 132: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 133: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 134: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	80,  // 135: netbank.journal.MoveLine.lanes:type_name -> netbank.journal.MoveLane
-	85,  // 136: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	28,  // 137: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	28,  // 138: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	28,  // 139: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	99,  // 140: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
-	99,  // 141: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	99,  // 142: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
-	97,  // 143: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	105, // 144: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
-	8,   // 145: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	24,  // 146: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	111, // 147: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	28,  // 148: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	115, // 149: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
-	28,  // 150: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	122, // 151: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	85,  // 152: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	124, // 153: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	124, // 154: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	130, // 155: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	136, // 156: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	157, // [157:157] is the sub-list for method output_type
-	157, // [157:157] is the sub-list for method input_type
-	157, // [157:157] is the sub-list for extension type_name
-	157, // [157:157] is the sub-list for extension extendee
-	0,   // [0:157] is the sub-list for field type_name
+	17,  // 115: netbank.journal.ImportHistory.fields:type_name -> netbank.journal.FieldRevision
+	8,   // 116: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
+	20,  // 117: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
+	22,  // 118: netbank.journal.ListWidenings.changes:type_name -> netbank.journal.ListedChange
+	2,   // 119: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
+	2,   // 120: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 121: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 122: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 123: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 124: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 125: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	40,  // 126: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	2,   // 127: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	91,  // 128: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	2,   // 129: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
+	31,  // 130: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
+	5,   // 131: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 132: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 133: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 134: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 135: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 136: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	83,  // 137: netbank.journal.MoveLine.lanes:type_name -> netbank.journal.MoveLane
+	88,  // 138: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	31,  // 139: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	31,  // 140: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	31,  // 141: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	102, // 142: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
+	102, // 143: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	102, // 144: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
+	100, // 145: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	108, // 146: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
+	8,   // 147: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	27,  // 148: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	114, // 149: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	31,  // 150: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	118, // 151: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
+	31,  // 152: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	125, // 153: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	88,  // 154: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	127, // 155: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	127, // 156: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	133, // 157: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	139, // 158: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	159, // [159:159] is the sub-list for method output_type
+	159, // [159:159] is the sub-list for method input_type
+	159, // [159:159] is the sub-list for extension type_name
+	159, // [159:159] is the sub-list for extension extendee
+	0,   // [0:159] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -13602,16 +13886,16 @@ func file_journal_proto_init() {
 		(*Command_SignInByPasskey)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[70].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[75].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[112].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[73].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[78].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[115].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   129,
+			NumMessages:   132,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
