@@ -448,7 +448,7 @@ paths:
     parameters: [{name: name, in: path, required: true, schema: {type: string, maxLength: 64}}]
     post:
       operationId: removeOperator
-      summary: End a personal token, its sessions and its requests. It needs no approval.
+      summary: End a personal token, its sessions, its requests and its unused approvals. It needs no approval.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: *planReason
       responses: *operatorsChanged
@@ -488,7 +488,8 @@ paths:
     parameters: *request
     post:
       operationId: rejectRequest
-      summary: Drop a request, also one's own.
+      summary: Drop a request, also one's own, or withdraw an unused approval of an import.
+      description: For an import, earlier approvals of the same values end too.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: *planReason
       responses: *operatorsChanged
@@ -1550,6 +1551,21 @@ components:
         approval: {type: boolean, description: "The rule is on."}
         guarded: {type: boolean, description: "Adding an operator and ending the rule need approval too."}
         imports: {type: boolean, description: "So do lines of imports that widen access."}
+        newRecords: {type: boolean, description: "So do new customers and partners."}
+        unused:
+          type: array
+          description: The approved requests of imports that a file can still use.
+          items:
+            type: object
+            additionalProperties: false
+            required: [number, detail, approver, expires]
+            properties:
+              number: {type: integer, minimum: 1}
+              detail: {type: string}
+              operator: {type: string}
+              reason: {type: string}
+              approver: {type: string}
+              expires: {type: string, format: date-time}
         requests:
           type: array
           items:
@@ -1631,6 +1647,7 @@ components:
       properties:
         reason: *reason
         imports: {type: boolean, description: "Also for lines of imports that widen access. False keeps the setting."}
+        newRecords: {type: boolean, description: "As imports, and also for new customers and partners. False keeps the setting."}
     ActivateRequest:
       type: object
       additionalProperties: false
@@ -2339,6 +2356,27 @@ components:
         widenings: {type: array, maxItems: 100000, items: {type: string}, description: "What the widened and the waiting lines widen."}
         digest: {type: string, description: "Of the lines that need approval."}
         request: {type: integer, description: "The request for the waiting lines. A dry run makes none."}
+        comparisons:
+          type: array
+          description: After a dry run, whether the file has all that each waiting request for such a file asks for.
+          items:
+            type: object
+            additionalProperties: false
+            required: [request, records]
+            properties:
+              request: {type: integer, minimum: 1}
+              records: {type: integer, description: "How many the request would change."}
+              differences:
+                type: array
+                description: Missing if the file has all values of the request.
+                items:
+                  type: object
+                  additionalProperties: false
+                  required: [field, records, ids]
+                  properties:
+                    field: {type: string, description: "Its value in the request is not in the file. The word record stands for a new partner, or a new person whom the file lacks."}
+                    records: {type: integer}
+                    ids: {type: array, maxItems: 10, items: {type: integer}}
         oldHashes: {type: integer, description: "Imported lines with the password hash of another system."}
         revokedMandates: {type: integer, description: "Of people whose id goes to another person; like the next four, also in a dry run."}
         removedPasskeys: {type: integer}
@@ -2846,6 +2884,7 @@ components:
               count: {type: integer, description: "Of mandates."}
               lastSeen: {type: string, format: date-time, description: "The last handshake of a client or partner."}
         noImportApproval: {type: boolean, description: "One operator can widen access by an import."}
+        noNewRecordApproval: {type: boolean, description: "One operator can add a customer or a partner."}
         drill: {type: boolean, description: "The node was restored for practice, and is not the bank."}
         noLimits: {type: boolean, description: "The bank has set no limit on payments."}
         referenceRange: {type: integer, description: "The range of new references at the core. Missing: 0."}

@@ -22,6 +22,8 @@ type (
 	ApprovalRequest       = api.ApprovalRequest
 	ApprovalRuleRequest   = api.ApprovalRuleRequest
 	Approvals             = api.Approvals
+	Comparison            = api.Comparison
+	Mismatch              = api.Mismatch
 	Operator              = api.Operator
 	OperatorRequest       = api.OperatorRequest
 	Operators             = api.Operators
@@ -128,6 +130,7 @@ type (
 	Storage               = api.Storage
 	TokenRequest          = api.TokenRequest
 	Unlocked              = api.Unlocked
+	UnusedApproval        = api.UnusedApproval
 	Upgrade               = api.Upgrade
 	Waits                 = api.Waits
 	WebhookAttempt        = api.WebhookAttempt

@@ -64,7 +64,8 @@ func (p *port) approvals(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	out := Approvals{Approval: o.Rule == journal.ApprovalOn, Imports: p.importsNeedApproval(), Guarded: o.Guarded(p.Bank.Now()), Requests: []ApprovalRequest{}}
+	out := Approvals{Approval: o.Rule == journal.ApprovalOn, Guarded: o.Guarded(p.Bank.Now()), Requests: []ApprovalRequest{}, Unused: p.unusedApprovals()}
+	out.Imports, out.NewRecords = p.importRule()
 	for _, q := range p.requests() {
 		out.Requests = append(out.Requests, ApprovalRequest{
 			Number: q.Number, Verb: q.Verb, Detail: q.Detail, Operator: q.Operator, Reason: q.Reason, Expires: timeOf(q.Expires),
@@ -173,6 +174,13 @@ func (p *port) decideRequest(approve bool) http.HandlerFunc {
 			return
 		}
 		number, _ := strconv.ParseUint(r.PathValue("request"), 10, 64)
+		if !approve {
+			unused := p.unusedApprovals()
+			if i := slices.IndexFunc(unused, func(a UnusedApproval) bool { return a.Number == number }); i >= 0 {
+				p.perform(w, r, withdrawal(r, unused[i], in.Reason))
+				return
+			}
+		}
 		var q journal.Request
 		approved := func() {}
 		p.perform(w, r, action{
@@ -185,6 +193,8 @@ func (p *port) decideRequest(approve bool) http.HandlerFunc {
 				}
 				if q = all[i]; approve {
 					more, approved, err = p.previewApproval(r, &q)
+				} else if q.Verb == journal.VerbAllowWidening {
+					more = sentences{phrase.New("effect.values-rejected")}
 				}
 				what := phrase.Join("join.causes", phrase.Word("word.request", q.Verb), phrase.Untranslated(q.Detail))
 				return append(sentences{phrase.New(effect, "number", number, "what", what, "operator", q.Operator, "reason", q.Reason)}, more...), err
@@ -229,15 +239,13 @@ func (p *port) setRule(on bool) http.HandlerFunc {
 		if on {
 			name, effect = journal.VerbApprovalOn, sentences{phrase.New("effect.approval-on")}
 		}
-		if on && (in.Imports || p.importsNeedApproval()) {
-			effect = append(effect, phrase.New("effect.approval-imports"))
-		} else if on {
-			effect = append(effect, phrase.New("effect.approval-no-imports"))
+		set := &command.SetApprovalRule{On: on, Imports: on && in.Imports, NewRecords: on && in.NewRecords, Reason: in.Reason, Operator: caller(r)}
+		if on {
+			effect = append(effect, p.previewImportRule(set)...)
 		}
 		if on && o.Approvers() < 2 {
 			effect = append(effect, phrase.Warning(phrase.New("effect.unguarded")))
 		}
-		set := &command.SetApprovalRule{On: on, Imports: on && in.Imports, Reason: in.Reason, Operator: caller(r)}
 		p.perform(w, r, action{
 			name: name, reason: in.Reason, selfAudited: true, concurrent: true, idempotent: true, approval: !on && o.Guarded(p.Bank.Now()),
 			preview: says(append(effect, p.guardedUntil(o)...)...),

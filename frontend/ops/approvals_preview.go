@@ -24,7 +24,7 @@ func (p *port) previewApproval(r *http.Request, q *journal.Request) (effect sent
 	case *command.Command_AllowImport:
 		effect = sentences{phrase.New("effect.import-mandates"), phrase.Warning(phrase.New("effect.import-compare"))}
 	case *command.Command_AllowWidening:
-		effect = p.previewWidening(body.AllowWidening)
+		effect, err = p.previewWidening(q.Number, body.AllowWidening)
 	case *command.Command_ReleaseHold:
 		effect, err = p.previewRelease()
 	case *command.Command_ResolveLost:

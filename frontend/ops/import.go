@@ -42,7 +42,7 @@ func ReadPartners(r io.Reader, options record.Options) (*record.Batch, error) {
 func Lines(from io.Reader) *bufio.Scanner { return record.Lines(from, api.LineBytesMax) }
 
 func (p *port) importPartners(w http.ResponseWriter, r *http.Request) {
-	p.importLines(w, r, imports.ParsePartner, "", nil) // they are few, and one may need a new certificate
+	p.importLines(w, r, imports.Options{OfPartners: true}) // they are few, and one may need a new certificate
 }
 
 func (p *port) importCustomers(w http.ResponseWriter, r *http.Request) {
@@ -51,7 +51,7 @@ func (p *port) importCustomers(w http.ResponseWriter, r *http.Request) {
 		failWith(w, api.Invalid("problem.phone-region", "value", fmt.Sprintf("%.20q", region)))
 		return
 	}
-	p.importLines(w, r, imports.ParseCustomer, region, p.checkDisks)
+	p.importLines(w, r, imports.Options{PhoneRegion: region, Room: p.checkDisks})
 }
 
 // checkDisks refuses an import while a coordinator's disk is nearly full.
@@ -66,7 +66,7 @@ func (p *port) checkDisks() error {
 
 // importLines imports the lines of a request; with ?dryRun it only checks them, and with ?progress it tells how far it
 // is. Audit and client learn how much was done, also if the client goes away in the middle.
-func (p *port) importLines(w http.ResponseWriter, r *http.Request, parse imports.Parser, region string, room func() error) {
+func (p *port) importLines(w http.ResponseWriter, r *http.Request, kind imports.Options) {
 	reason := optionalReason(r)
 	dry, err := checkRequest(r, reason)
 	var progress, allErrors, strict bool
@@ -85,19 +85,20 @@ func (p *port) importLines(w http.ResponseWriter, r *http.Request, parse imports
 			err = nil
 		}
 	}
-	if err == nil && !dry && room != nil {
-		err = room()
+	if err == nil && !dry && kind.Room != nil {
+		err = kind.Room()
 	}
 	if err != nil {
 		failWith(w, err)
 		return
 	}
 	audit, tell := &importAudit{port: p, request: r, reason: reason}, func() {}
-	job := p.importer.NewJob(parse, imports.Options{
-		Operator: caller(r), Reason: reason, PhoneRegion: region, DryRun: dry, Strict: strict, AllErrors: allErrors, Committed: audit.add, Room: room,
+	job := p.importer.NewJob(imports.Options{
+		OfPartners: kind.OfPartners, PhoneRegion: kind.PhoneRegion, Room: kind.Room,
+		Operator: caller(r), Reason: reason, DryRun: dry, Strict: strict, AllErrors: allErrors, Committed: audit.add,
 		Now: p.Bank.Now,
-		Approve: func(allow *command.AllowWidening, values [][]byte) (bool, uint64, error) {
-			return p.requestWidening(r, allow, values, dry)
+		Approve: func(allow *command.AllowWidening, changes []imports.Change) (bool, uint64, error) {
+			return p.requestWidening(r, allow, changes, dry)
 		},
 	})
 	if progress {

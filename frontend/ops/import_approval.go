@@ -2,6 +2,7 @@ package ops
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,20 +11,36 @@ import (
 	"netbank/cluster/journal/command"
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops/internal/api"
+	"netbank/frontend/ops/internal/imports"
 )
 
-// importsNeedApproval reports whether lines that widen access wait for a second operator.
-func (p *port) importsNeedApproval() (on bool) {
-	_ = p.view(func(m *journal.Machine) { on = m.ImportsNeedApproval() }) // without a journal there is no rule
-	return on
+// importRule reports whether lines that widen access wait for a second operator, and whether new records do.
+func (p *port) importRule() (widenings, newRecords bool) {
+	_ = p.view(func(m *journal.Machine) { // without a journal there is no rule
+		widenings = m.ImportsNeedApproval()
+		newRecords = m.NewRecordsNeedApproval()
+	})
+	return widenings, newRecords
+}
+
+// previewImportRule says what the rule will mean for imports once it is set.
+func (p *port) previewImportRule(set *command.SetApprovalRule) sentences {
+	widenings, newRecords := p.importRule()
+	switch {
+	case newRecords || set.NewRecords:
+		return sentences{phrase.New("effect.approval-imports"), phrase.New("effect.approval-new-records")}
+	case widenings || set.Imports:
+		return sentences{phrase.New("effect.approval-imports"), phrase.New("effect.approval-no-new-records")}
+	}
+	return sentences{phrase.New("effect.approval-no-imports")}
 }
 
 // requestWidening reports whether the widening lines of a file are approved. Otherwise it returns the number of their request,
 // which it makes if there is none, except in a dry run.
-func (p *port) requestWidening(r *http.Request, allow *command.AllowWidening, values [][]byte, dry bool) (approved bool, request uint64, err error) {
+func (p *port) requestWidening(r *http.Request, allow *command.AllowWidening, changes []imports.Change, dry bool) (approved bool, request uint64, err error) {
 	now := p.Bank.Now()
 	err = p.view(func(m *journal.Machine) {
-		approved = m.WideningApprover(allow.Digest, now) != ""
+		approved = m.ApprovesWholeFile(allow.Digest, now)
 		// Another person asks anew, because nobody may be able to approve the first one's request.
 		asks := !dry && m.Operators().Counts(allow.Operator, now)
 		for _, q := range m.Requests(now) {
@@ -38,7 +55,7 @@ func (p *port) requestWidening(r *http.Request, allow *command.AllowWidening, va
 	var done Change
 	cmd := &journal.Command{Body: &command.Command_AllowWidening{AllowWidening: allow}}
 	if err = p.planApproval(r, cmd, &done); err == nil {
-		err = p.listWidenings(allow, values)
+		err = p.listWidenings(allow, changes)
 	}
 	if err == nil {
 		_, err = p.submit(cmd, wideningRefusals)
@@ -57,13 +74,17 @@ var wideningRefusals = refusals{
 	journal.TooMany:        api.Refuse("problem.import-requests"),
 }
 
-// valuesPerCommand fill about half an entry of the log.
-const valuesPerCommand = 1000
+// changesPerCommand fill about half an entry of the log.
+const changesPerCommand = 200
 
 // listWidenings makes the approval hold for each value by itself, unless a coordinator is still to be upgraded.
-func (p *port) listWidenings(allow *command.AllowWidening, values [][]byte) error {
-	for page := range slices.Chunk(values, valuesPerCommand) {
-		list := &command.ListWidenings{Digest: allow.Digest, Values: page}
+func (p *port) listWidenings(allow *command.AllowWidening, changes []imports.Change) error {
+	for page := range slices.Chunk(changes, changesPerCommand) {
+		list := &command.ListWidenings{Digest: allow.Digest}
+		for _, c := range page {
+			list.Values = append(list.Values, c.Value)
+			list.Changes = append(list.Changes, c.Listed)
+		}
 		result, err := p.submit(&journal.Command{Body: &command.Command_ListWidenings{ListWidenings: list}}, wideningRefusals)
 		if result.Verdict == journal.NotUpgraded {
 			for _, shown := range allow.Shown {
@@ -79,21 +100,93 @@ func (p *port) listWidenings(allow *command.AllowWidening, values [][]byte) erro
 	return nil
 }
 
+// isSpent reports whether all changes of a request have been used or have ended. Of one that lists none, that is not known.
+func (p *port) isSpent(digest []byte) (spent bool) {
+	for c := range p.importer.Changes(digest, p.Bank.Now()) {
+		if !c.Ended {
+			return false
+		}
+		spent = true
+	}
+	return spent
+}
+
 // previewWidening shows the second operator what a file widens.
-func (p *port) previewWidening(c *command.AllowWidening) (all sentences) {
+func (p *port) previewWidening(number uint64, c *command.AllowWidening) (all sentences, err error) {
+	if p.isSpent(c.Digest) {
+		return nil, api.Refuse("problem.request-spent", "number", number)
+	}
+	ended := map[uint64][]string{} // fields by id
+	for change := range p.importer.Changes(c.Digest, p.Bank.Now()) {
+		if change.Ended && !slices.Contains(ended[change.Id], change.Field) {
+			ended[change.Id] = append(ended[change.Id], change.Field)
+		}
+	}
+	key := "effect.widens-customer"
+	if c.Partners {
+		key = "effect.widens-partner"
+	}
 	for _, shown := range c.Shown {
 		var scope uint64
 		_ = p.view(func(m *journal.Machine) { scope = m.ApprovalScope(c.Partners, shown.Id) }) // the request has come from this journal
 		if c.Listed && shown.Scope != scope {
 			all = append(all, phrase.Warning(phrase.New("effect.widens-ended", "id", shown.Id)))
-		} else if c.Partners {
-			all = append(all, phrase.New("effect.widens-partner", "id", shown.Id, "what", shown.Text))
-		} else {
-			all = append(all, phrase.New("effect.widens-customer", "id", shown.Id, "what", shown.Text))
+			continue
+		}
+		all = append(all, phrase.New(key, "id", shown.Id, "what", shown.Text))
+		for _, field := range ended[shown.Id] {
+			all = append(all, phrase.Warning(phrase.New("effect.widens-changed", "id", shown.Id, "field", field)))
 		}
 	}
 	if rest := int(c.Count) - len(c.Shown); rest > 0 {
 		all = append(all, phrase.Warning(phrase.New("effect.widens-more", "n", rest)))
 	}
-	return append(all, phrase.Warning(phrase.New("effect.widens-compare")))
+	kind := "customers"
+	if c.Partners {
+		kind = "partners"
+	}
+	return append(all, phrase.Warning(phrase.New("effect.widens-compare", "kind", kind, "number", number))), nil
+}
+
+// unusedApprovals returns the approvals of imports that a file can still use.
+func (p *port) unusedApprovals() (all []UnusedApproval) {
+	var approved []journal.ImportApproval
+	now := p.Bank.Now()
+	_ = p.view(func(m *journal.Machine) { approved = m.ImportApprovals(now) }) // without a journal there are none
+	for _, a := range approved {
+		if p.isSpent(a.Digest) {
+			continue
+		}
+		detail := cmp.Or(a.Detail, fmt.Sprintf("digest %x", a.Digest[:16]))
+		all = append(all, UnusedApproval{Number: a.Number, Detail: detail, Operator: a.Operator, Reason: a.Reason, Approver: a.Approver, Expires: timeOf(a.Expires)})
+	}
+	return all
+}
+
+// withdrawal returns the action that withdraws an unused approval.
+func withdrawal(r *http.Request, a UnusedApproval, reason string) action {
+	decide := &command.DecideRequest{Number: a.Number, Withdraw: true, Reason: reason, Operator: caller(r)}
+	withdrawn := phrase.New("effect.approval-withdrawn", "number", a.Number, "approver", a.Approver, "what", phrase.Untranslated(a.Detail))
+	return action{
+		name: journal.VerbRequestReject, reason: reason, attributes: []any{"request", a.Number}, selfAudited: true, concurrent: true,
+		preview:  says(withdrawn, phrase.New("effect.values-rejected")),
+		command:  &journal.Command{Body: &command.Command_DecideRequest{DecideRequest: decide}},
+		refusals: refusals{journal.NotFound: api.Refuse("problem.request-overtaken", "number", a.Number)},
+	}
+}
+
+// previewEndedApprovals names what an operator has approved, and what ends with that operator's removal.
+func (p *port) previewEndedApprovals(name string) (all sentences) {
+	for _, a := range p.unusedApprovals() {
+		if a.Approver == name {
+			all = append(all, phrase.New("effect.approval-withdrawn", "number", a.Number, "approver", name, "what", phrase.Untranslated(a.Detail)))
+		}
+	}
+	var files []journal.ImportLink
+	now := p.Bank.Now()
+	_ = p.view(func(m *journal.Machine) { files = m.ImportsAllowedBy(name, now) }) // without a journal there are none
+	if len(files) > 0 {
+		all = append(all, phrase.New("effect.mandate-files-ended", "name", name, "n", len(files)))
+	}
+	return all
 }

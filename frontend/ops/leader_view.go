@@ -73,6 +73,7 @@ func (s *nodeStatus) adopt(theirs *Status) {
 	s.NoLimits, s.ReferenceRange, s.OutboxLagSeconds = theirs.NoLimits, theirs.ReferenceRange, theirs.OutboxLagSeconds
 	s.LimitReason = theirs.LimitReason
 	s.NoImportApproval = theirs.NoImportApproval
+	s.NoNewRecordApproval = theirs.NoNewRecordApproval
 	if theirs.Upgrade != nil {
 		s.Upgrade = theirs.Upgrade
 	}

@@ -134,6 +134,7 @@ func (p *port) removeOperator(w http.ResponseWriter, r *http.Request) {
 				return nil, unknown
 			}
 			effect := sentences{phrase.New("effect.operator-removed", "name", one.Name)}
+			effect = append(effect, p.previewEndedApprovals(one.Name)...)
 			if o.Rule == journal.ApprovalOn && !one.Support && o.Approvers() == 2 {
 				effect = append(effect, phrase.Warning(phrase.New("effect.one-operator-left")))
 			}

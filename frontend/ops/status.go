@@ -168,7 +168,10 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 		Core: CoreStatusOf(s.Core), Disk: DiskStatusOf(&s.Replica), ObstaclePhrase: s.ObstaclePhrase,
 		Clock: ClockStatus{DeviationMillis: s.Clock.Deviation.Milliseconds(), Stopped: s.Clock.Stopped, Remedy: s.Clock.Remedy},
 	}
-	_ = p.view(func(m *journal.Machine) { out.NoImportApproval = !m.ImportsNeedApproval() }) // a worker has it from the leader
+	_ = p.view(func(m *journal.Machine) { // a worker has them from the leader
+		out.NoImportApproval = !m.ImportsNeedApproval()
+		out.NoNewRecordApproval = !m.NewRecordsNeedApproval()
+	})
 	if s.Gate.Found > 0 {
 		out.LimitReason = s.Gate.Moves.Last.Reason.String()
 	}

@@ -90,6 +90,8 @@ func (s *nodeStatus) safeguardsOff() (all []Condition) {
 	}
 	if s.NoImportApproval {
 		all = append(all, health.New("advice.no-import-approval"))
+	} else if s.NoNewRecordApproval {
+		all = append(all, health.New("advice.no-new-record-approval"))
 	}
 	return all
 }

@@ -49,6 +49,18 @@ func (b *Bank) signsIn(username, password string, want bool) {
 	}
 }
 
+// replaceKey replaces the key-encryption key, and deletes the old one.
+func (b *Bank) replaceKey() {
+	path := b.Demo.Path("kek")
+	_, err := kek.Add(path)
+	must(b.T, err)
+	time.Sleep(time.Minute)
+	keys, err := os.ReadFile(path)
+	must(b.T, err)
+	must(b.T, os.WriteFile(path, []byte(strings.Fields(string(keys))[1]+"\n"), 0o600))
+	b.Restart()
+}
+
 func TestImport_AnUnchangedLineWritesNothing(t *testing.T) {
 	Run(t, func(b *Bank) {
 		applied := func() uint64 {
@@ -76,15 +88,7 @@ func TestImport_ARevokedCredentialNeverReturns_AlsoUnderAnotherKey(t *testing.T)
 	Run(t, func(b *Bank) {
 		b.Import("customers", customerLine(101))
 		b.does("customers recover u101 --phone " + phoneB)
-
-		path := b.Demo.Path("kek")
-		_, err := kek.Add(path)
-		must(t, err)
-		time.Sleep(time.Minute)
-		keys, err := os.ReadFile(path)
-		must(t, err)
-		must(t, os.WriteFile(path, []byte(strings.Fields(string(keys))[1]+"\n"), 0o600))
-		b.Restart()
+		b.replaceKey()
 
 		stolen := customerLine(101, `"tier"`, `"resetPassword":true,"resetPhone":true,"tier"`)
 		b.imports(1, "customers", stolen, "--strict", "a revoked one")

@@ -51,6 +51,8 @@ Each line that widens access is named, and after "netbank approvals on --imports
 at once. --strict rejects a line that widens access by a missing field, such as tier. No file brings a revoked credential back. A customer's line
 that changes the name or the user name and keeps none of the accounts needs "samePerson":true or "samePerson":false.
 
+Before you approve a request, run the bank's own export with --dry-run. It says whether that file has all the values that the request asks for.
+
 Each new plain password takes the node a few hundredths of a second of a processor. Progress and remaining time are shown on standard error.
 
 Exit codes: 0 all records are imported; 1 some are rejected; 64 the file cannot be read, and nothing was changed; 75 some wait for approval.`
@@ -161,6 +163,9 @@ func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error
 	if result.RequestWarning != "" {
 		fmt.Fprintf(t.err, "netbank: warning: %s\n", result.RequestWarning)
 	}
+	for _, c := range result.Comparisons {
+		fmt.Fprintf(t.err, "netbank: %s\n", comparisonText(c))
+	}
 	summary := fmt.Sprintf("imported %d", result.Imported)
 	if dry {
 		summary = fmt.Sprintf("%d lines can be imported", result.Imported)
@@ -202,6 +207,22 @@ func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error
 		return &exit.Error{Code: exitNotNow, Err: errors.Join(rejected, waits)}
 	}
 	return rejected
+}
+
+// comparisonText tells an approver whether the file has what a request asks for.
+func comparisonText(c ops.Comparison) string {
+	if len(c.Differences) == 0 {
+		return fmt.Sprintf("request %d agrees with this file (records: %d)", c.Request, c.Records)
+	}
+	text := fmt.Sprintf("request %d differs from this file (records: %d):", c.Request, c.Records)
+	for _, d := range c.Differences {
+		var ids []string
+		for _, id := range d.IDs {
+			ids = append(ids, fmt.Sprint(id))
+		}
+		text += fmt.Sprintf("\n  the file lacks the %s that is asked for id %s", d.Field, strings.Join(withRest(ids, d.Records), ", "))
+	}
+	return text
 }
 
 // endedBy continues the summary with what the import takes from customers, if anything.

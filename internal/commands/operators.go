@@ -13,7 +13,7 @@ import (
 type operatorsCommand struct {
 	List   operatorsList   `cmd:"" default:"withargs" help:"List who has a personal token (the default)."`
 	Add    operatorsAdd    `cmd:"" help:"Issue a personal token."`
-	Remove operatorsRemove `cmd:"" help:"End a personal token, with its sessions and its requests."`
+	Remove operatorsRemove `cmd:"" help:"End a personal token, with its sessions, its requests and its unused approvals."`
 }
 
 // Help is what `netbank operators --help` says first.
@@ -66,9 +66,9 @@ func (c *operatorsRemove) Run(t *terminal) error {
 }
 
 type approvalsCommand struct {
-	List    approvalsList   `cmd:"" default:"withargs" help:"Show the rule, and the requests that wait (the default)."`
+	List    approvalsList   `cmd:"" default:"withargs" help:"Show the rule, the requests that wait, and unused approvals of imports (the default)."`
 	Approve approvalsDecide `cmd:"" help:"Approve another operator's request, which takes effect at once."`
-	Reject  approvalsDecide `cmd:"" help:"Drop a request, also your own."`
+	Reject  approvalsDecide `cmd:"" help:"Drop a request, also your own, or withdraw an unused approval of an import."`
 	On      approvalsOn     `cmd:"" help:"Require a second operator from now on."`
 	Off     approvalsOff    `cmd:"" help:"End the rule. With two operators, this needs approval."`
 }
@@ -76,13 +76,15 @@ type approvalsCommand struct {
 // Help is what `netbank approvals --help` says first.
 func (*approvalsCommand) Help() string {
 	return `Examples:
-  netbank approvals on --imports --reason "two operators for sensitive changes"
+  netbank approvals on --new-records --reason "two operators for sensitive changes"
   netbank approvals list
   netbank approvals approve 3 --reason "called the customer back"
 
 A request and its approval need two personal tokens, or two personal certificates. A request expires after an hour, or after 36 for an
 import of customers or partners. It is dropped earlier if an operator's act or new evidence changes what its approver is shown;
-"netbank audit" then has the cause.`
+"netbank audit" then has the cause.
+
+The approval of an import is listed until a file has used it. To withdraw it, reject its request.`
 }
 
 type approvalsList operatorsList
@@ -102,18 +104,39 @@ func (c *approvalsList) Run(t *terminal) error {
 		if all.Imports {
 			t.say("Imports that widen access need it too.")
 		}
-		if len(all.Requests) == 0 {
-			t.say("No request waits.")
-			return
+		if all.NewRecords {
+			t.say("So do new customers and partners.")
 		}
-		table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(table, "REQUEST\tWHAT\tWHO\tEXPIRES\tWHY")
-		for _, r := range all.Requests {
-			what := auditEventText(ops.Act{Verb: r.Verb, Detail: r.Detail})
-			fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\n", r.Number, what, r.Operator, local(r.Expires), r.Reason)
-		}
-		_ = table.Flush()
+		printRequests(t, all.Requests)
+		printUnusedApprovals(t, all.Unused)
 	})
+}
+
+func printRequests(t *terminal, all []ops.ApprovalRequest) {
+	if len(all) == 0 {
+		t.say("No request waits.")
+		return
+	}
+	table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "REQUEST\tWHAT\tWHO\tEXPIRES\tWHY")
+	for _, r := range all {
+		what := auditEventText(ops.Act{Verb: r.Verb, Detail: r.Detail})
+		fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\n", r.Number, what, r.Operator, local(r.Expires), r.Reason)
+	}
+	_ = table.Flush()
+}
+
+func printUnusedApprovals(t *terminal, all []ops.UnusedApproval) {
+	if len(all) == 0 {
+		return
+	}
+	t.say("\nApproved, and not used yet; `netbank approvals reject NUMBER --reason TEXT` withdraws one:")
+	table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "APPROVED\tWHAT\tWHO\tAPPROVER\tEXPIRES")
+	for _, a := range all {
+		fmt.Fprintf(table, "request %d\t%s\t%s\t%s\t%s\n", a.Number, a.Detail, a.Operator, a.Approver, local(a.Expires))
+	}
+	_ = table.Flush()
 }
 
 type approvalsDecide struct {
@@ -128,12 +151,13 @@ func (c *approvalsDecide) Run(t *terminal, k *kong.Context) error {
 
 type approvalsOn struct {
 	changeCommand
-	Imports bool `help:"Also for lines of imports that widen a customer's or a partner's access. Only 'approvals off' ends that."`
+	Imports    bool `help:"Also for lines of imports that widen a customer's or a partner's access. Only 'approvals off' ends that."`
+	NewRecords bool `help:"As --imports, and also for each new customer and partner. Load the existing ones first."`
 }
 
 // Run turns the rule on.
 func (c *approvalsOn) Run(t *terminal) error {
-	return c.change(t, "/api/v1/approvals/on", ops.ApprovalRuleRequest{Reason: c.Reason, Imports: c.Imports}, nil)
+	return c.change(t, "/api/v1/approvals/on", ops.ApprovalRuleRequest{Reason: c.Reason, Imports: c.Imports, NewRecords: c.NewRecords}, nil)
 }
 
 type approvalsOff struct{ changeCommand }

@@ -114,6 +114,9 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	if v.NoImportApproval {
 		const fact = "one operator can widen access"
 		t.say("imports   %s", withRemedy(v, fact, fact+"; to require two, run `netbank approvals on --imports --reason TEXT`"))
+	} else if v.NoNewRecordApproval {
+		const fact = "one operator can add customers and partners"
+		t.say("imports   %s", withRemedy(v, fact, fact+"; to require two, run `netbank approvals on --new-records --reason TEXT`"))
 	}
 	if v.ReferenceRange > 0 {
 		t.say("range     %d: references at the core begin with %s", v.ReferenceRange, strings.ToUpper(strconv.FormatInt(int64(v.ReferenceRange), 36)))

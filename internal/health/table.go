@@ -140,6 +140,7 @@ var table = []Row{
 	row("no-fair-line", Note, Cluster, "advice.no-fair-line"),
 	row("no-limits", Note, Cluster, "advice.no-limits"),
 	row("no-import-approval", Note, Cluster, "advice.no-import-approval"),
+	row("no-new-record-approval", Note, Cluster, "advice.no-new-record-approval"),
 
 	// What no other row has.
 	row(Other, Warning, Node),

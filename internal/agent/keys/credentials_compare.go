@@ -1,12 +1,14 @@
 package keys
 
 import (
+	"crypto/hkdf"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"sync"
 
+	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/session"
 )
@@ -33,6 +35,16 @@ func (c Credentials) Matches(secret command.Secret, id uint64, sealed []byte, va
 // Digest names the lines of an import that wait for approval.
 func (c Credentials) Digest(text []byte) ([]byte, error) {
 	return c.key.Derive(fmt.Sprintf("approval of an import %x", text), sha256.Size)
+}
+
+// ApprovalKey derives from a root key the key for the digests of changes that need approval.
+func (c Credentials) ApprovalKey(root journal.Key) ([]byte, error) {
+	secret, err := c.key.Open(session.RootKeyPurpose, root.Sealed)
+	if err != nil {
+		return nil, fmt.Errorf("root key %d: %w", root.ID, err)
+	}
+	defer clear(secret)
+	return hkdf.Key(sha256.New, secret, nil, "netbank: approval of an import", sha256.Size)
 }
 
 // checkedPasswordsMax bounds checkedPasswords to about 40 MB.

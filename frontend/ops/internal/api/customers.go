@@ -53,6 +53,22 @@ type Imported struct {
 	Request   uint64   `json:"request,omitempty"`   // for the waiting lines; a dry run makes none
 	// RequestWarning says who cannot approve the lines that wait.
 	RequestWarning string `json:"requestWarning,omitempty"`
+	// Comparisons has, after a dry run, one for each request that waits for a file of this kind.
+	Comparisons []Comparison `json:"comparisons,omitempty"`
+}
+
+// Comparison says whether a file has all the changes that a request asks for.
+type Comparison struct {
+	Request     uint64     `json:"request"`
+	Records     int        `json:"records"`               // that the request would change
+	Differences []Mismatch `json:"differences,omitempty"` // by field; missing: the file has all its changes
+}
+
+// Mismatch names the records for which a request has a value of a field that the file lacks.
+type Mismatch struct {
+	Field   string   `json:"field"` // "record": a new partner, or a new person whom the file lacks
+	Records int      `json:"records"`
+	IDs     []uint64 `json:"ids"` // the first ten
 }
 
 // Blocks is the answer of GET /api/v1/blocks.

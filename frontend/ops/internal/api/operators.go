@@ -28,12 +28,28 @@ type Approvals struct {
 	Guarded  bool              `json:"guarded"`           // adding an operator and ending the rule need approval too
 	Imports  bool              `json:"imports,omitempty"` // so do lines of imports that widen access
 	Requests []ApprovalRequest `json:"requests"`          // oldest first
+	// NewRecords says that new customers and partners need approval too.
+	NewRecords bool `json:"newRecords,omitempty"`
+	// Unused are the approved requests of imports that a file can still use, oldest first.
+	Unused []UnusedApproval `json:"unused,omitempty"`
+}
+
+// UnusedApproval is an approved request of an import. Rejecting the request withdraws it.
+type UnusedApproval struct {
+	Number   uint64    `json:"number"`
+	Detail   string    `json:"detail"`
+	Operator string    `json:"operator,omitempty"` // missing, like Reason, if an earlier version has stored the approval
+	Reason   string    `json:"reason,omitempty"`
+	Approver string    `json:"approver"`
+	Expires  time.Time `json:"expires"`
 }
 
 // ApprovalRuleRequest is the body of POST /api/v1/approvals/on.
 type ApprovalRuleRequest struct {
 	Reason  string `json:"reason"`
 	Imports bool   `json:"imports,omitempty"` // false keeps the setting
+	// NewRecords is Imports, also for new customers and partners. False keeps the setting.
+	NewRecords bool `json:"newRecords,omitempty"`
 }
 
 // ApprovalRequest is a change that waits for a second operator.

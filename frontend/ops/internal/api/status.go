@@ -65,6 +65,8 @@ type Status struct {
 	NoLimits bool `json:"noLimits,omitempty"`
 	// NoImportApproval says that one operator can widen access by an import.
 	NoImportApproval bool `json:"noImportApproval,omitempty"`
+	// NoNewRecordApproval says that one operator can add a customer or a partner.
+	NoNewRecordApproval bool `json:"noNewRecordApproval,omitempty"`
 	// ReferenceRange is the range of new references at the core.
 	ReferenceRange int `json:"referenceRange,omitempty"`
 	// FiguresFrom is the leader, if another node was asked and has got the figures that only the leader has.

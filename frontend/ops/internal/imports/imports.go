@@ -59,5 +59,5 @@ type Importer struct {
 	Mandates    MandateLister                             // nil: there are none
 }
 
-// Parser reads a line, and compares it with the stored record. For a dry run it hashes no new password.
-type Parser func(job *Job, line []byte) (*Line, error)
+// parser reads a line, and compares it with the stored record. For a dry run it hashes no new password.
+type parser func(job *Job, line []byte) (*Line, error)

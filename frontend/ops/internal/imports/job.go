@@ -27,14 +27,15 @@ type Options struct {
 
 	Operator, Reason string
 	PhoneRegion      string // the country of telephone numbers that name none
+	OfPartners       bool   // otherwise the file has customers
 	DryRun           bool   // lines are only checked
 	Strict           bool   // see checkStrictly
 	AllErrors        bool
 
 	// Committed is called, by several goroutines, after each line that was committed.
 	Committed func(*Effect)
-	// Approve reports whether values are approved all together, or else the number of their request, if there is one.
-	Approve func(allow *command.AllowWidening, values [][]byte) (approved bool, request uint64, err error)
+	// Approve reports whether changes are approved all together, or else the number of their request, if there is one.
+	Approve func(allow *command.AllowWidening, changes []Change) (approved bool, request uint64, err error)
 	Now     func() journal.Millis
 }
 
@@ -43,18 +44,20 @@ type Job struct {
 	*Importer
 	Options
 
-	parse    Parser
-	limits   journal.Limits
-	guarded  bool // lines that widen access need approval
-	accounts func() []uint64
-	widened  atomic.Int64 // lines that were proposed with a widening
+	parse       parser
+	limits      journal.Limits
+	guarded     bool // lines that widen access need approval
+	accounts    func() []uint64
+	approvalKey func() ([]byte, error)
+	widened     atomic.Int64 // lines that were proposed with a widening
 
 	lock                        sync.Mutex
 	counts                      api.Imported
 	errors, warnings, widenings record.Faults
 	waiting                     map[uint64]*waitingLine // by id
 	waitingBytes                int
-	overflow, partners          bool // of the waiting lines
+	overflow                    bool                // of the waiting lines
+	inFile                      map[uint64][]Change // by id; only in a dry run
 }
 
 // source is a line as the file has it.
@@ -65,10 +68,15 @@ type source struct {
 }
 
 // NewJob prepares an import. The Bank must have caught up with the leader.
-func (p *Importer) NewJob(parse Parser, o Options) *Job {
+func (p *Importer) NewJob(o Options) *Job {
+	parse := parseCustomer
+	if o.OfPartners {
+		parse = parsePartner
+	}
 	i := &Job{
 		Importer: p, Options: o, parse: parse, limits: journal.DefaultLimits(), guarded: p.needsApproval(),
-		accounts: sync.OnceValue(p.allAccounts), waiting: map[uint64]*waitingLine{},
+		accounts: sync.OnceValue(p.allAccounts), approvalKey: sync.OnceValues(p.deriveApprovalKey),
+		waiting: map[uint64]*waitingLine{}, inFile: map[uint64][]Change{},
 	}
 	i.errors.Keep, i.warnings.Keep, i.widenings.Keep = errorsShown, errorsShown, ErrorsMax
 	if o.AllErrors {
@@ -113,7 +121,7 @@ func (i *Job) accept(line int, l *Line, effect *Effect, warnings []error) {
 		i.counts.Unchanged++
 	}
 	if approval := l.compared.GetApproval(); approval != nil {
-		i.counts.Digest = max(i.counts.Digest, fmt.Sprintf("%x", approval[:16])) // unless other lines wait
+		i.counts.Digest = max(i.counts.Digest, fmt.Sprintf("%x", approval[:shownDigestBytes])) // unless other lines wait
 	}
 	delete(i.waiting, effect.ID) // the last line of an id counts
 }
@@ -182,6 +190,9 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 		i.reject(n+1, refused)
 	default:
 		i.decideWaiting(ctx)
+		if i.DryRun {
+			i.counts.Comparisons = i.compareRequests()
+		}
 		interrupted = ctx.Err() != nil
 	}
 	out := i.counts

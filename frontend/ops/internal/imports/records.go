@@ -17,8 +17,7 @@ import (
 	"netbank/session"
 )
 
-// ParsePartner is the Parser of partners.
-func ParsePartner(i *Job, line []byte) (*Line, error) {
+func parsePartner(i *Job, line []byte) (*Line, error) {
 	var in api.Partner
 	if err := record.Read(line, &in); err != nil {
 		return nil, err
@@ -98,8 +97,7 @@ func readCustomer(line []byte) (in api.Customer, err error) {
 	return in, err
 }
 
-// ParseCustomer is the Parser of customers.
-func ParseCustomer(i *Job, line []byte) (*Line, error) {
+func parseCustomer(i *Job, line []byte) (*Line, error) {
 	in, err := readCustomer(line)
 	if err != nil {
 		return nil, err

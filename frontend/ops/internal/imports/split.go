@@ -2,7 +2,6 @@ package imports
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
@@ -12,8 +11,6 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
-	"netbank/frontend/ops/internal/api"
-	"netbank/frontend/record"
 )
 
 // splitLine is a line that widens access, divided into what applies now and the values that wait for a second operator.
@@ -23,21 +20,27 @@ type splitLine struct {
 	whole   *Line
 	scope   uint64 // journal.Machine.ApprovalScope
 
-	part       *Line    // what the line takes away, and its approved values; nil for a new customer
-	approval   []byte   // of one of those values
-	unapproved [][]byte // the digests of the others
+	part       *Line    // what the line takes away, and its approved values; nil for a new record
+	changes    []Change // all that widen access
+	approval   []byte   // of one of them
+	unapproved []Change
 	err        error
 }
 
 func (i *Job) split(w *waitingLine, l *Line) (*splitLine, error) {
 	s := &splitLine{job: i, waiting: w, whole: l}
-	if !i.view(func(m *journal.Machine) { s.scope = m.ApprovalScope(i.partners, w.id) }) || l.compared == nil {
+	if !i.view(func(m *journal.Machine) { s.scope = m.ApprovalScope(i.OfPartners, w.id) }) || l.compared == nil {
 		return nil, errOutdated
 	}
-	if i.partners {
+	if i.OfPartners {
 		s.splitPartner()
 	} else {
 		s.splitCustomer()
+	}
+	if i.DryRun {
+		i.lock.Lock()
+		defer i.lock.Unlock()
+		i.inFile[w.id] = s.changes
 	}
 	return s, s.err
 }
@@ -50,28 +53,26 @@ func (i *Job) addApprovedReset(from source, l *Line) {
 	}
 	s := &splitLine{job: i, waiting: &waitingLine{source: from}, whole: l}
 	i.view(func(m *journal.Machine) { s.scope = m.ApprovalScope(false, from.id) })
-	if password, _, _ := s.credentials(); !s.waits("resetPassword", password) {
-		put := l.command.GetPutCustomer()
-		put.ResetPassword = true
-		l.plan = l.base.PlanCustomer(put)
-		i.markUnchanged(put, l)
+	password, _, _ := s.credentials()
+	if s.waits(passwordReset, password) || s.waits(journal.CredentialPassword.String(), password) {
+		return
 	}
+	put := l.command.GetPutCustomer()
+	put.ResetPassword = true
+	l.plan = l.base.PlanCustomer(put)
+	i.markUnchanged(put, l)
 }
 
 // waits reports whether a value that widens access lacks an approval.
 func (s *splitLine) waits(field string, value ...string) bool {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %q", s.whole.name, s.scope, field, value))
-	digest, err := s.job.Credentials.(Comparer).Digest(sum[:])
-	s.err = cmp.Or(s.err, err)
+	return s.changeWaits(s.change(field, value...))
+}
 
-	var approval []byte
-	now := s.job.Now()
-	s.job.view(func(m *journal.Machine) { approval = m.ApprovalOf(digest, now) })
-	if approval == nil && slices.ContainsFunc(s.waiting.values, func(asked []byte) bool { return bytes.Equal(asked, digest) }) {
-		approval = s.waiting.approval
-	}
+func (s *splitLine) changeWaits(c Change) bool {
+	s.changes = append(s.changes, c)
+	approval := s.approvalOf(c)
 	if approval == nil {
-		s.unapproved = append(s.unapproved, digest)
+		s.unapproved = append(s.unapproved, c)
 		return true
 	}
 	s.approval = approval
@@ -90,7 +91,7 @@ func (s *splitLine) splitCustomer() {
 		Person: command.Person_PERSON_UNSTATED, Line: &command.ImportLine{Partial: true, Hashed: l.compared.Hashed},
 	}
 	if old.ID == 0 || l.plan.OtherPerson {
-		s.waits("person", s.person()...)
+		s.changeWaits(s.personChange())
 	} else {
 		s.takeAccountsAndTier(part)
 		s.takeCredentials(part)
@@ -103,25 +104,6 @@ func (s *splitLine) splitCustomer() {
 	cmd := &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: part}}
 	s.part = &Line{command: cmd, name: l.name, base: l.base, compared: part.Line, plan: l.base.PlanCustomer(part)}
 	s.job.markUnchanged(part, s.part)
-}
-
-// credentials returns the password, seed and phone number of a line that has been parsed, however it writes them.
-func (s *splitLine) credentials() (password, totp, phone string) {
-	in, _ := readCustomer(s.waiting.text)
-	seed, _ := seedOf(in.TOTP)
-	phone, _ = PhoneOf(in.Phone, s.job.PhoneRegion)
-	return in.Password + in.PasswordHash, string(seed), cmp.Or(phone, in.Phone)
-}
-
-// person returns the value of a new person, who is approved as a whole: a part could give one person's account to another.
-func (s *splitLine) person() (value []string) {
-	put := s.whole.command.GetPutCustomer()
-	for _, a := range put.Accounts {
-		value = append(value, a.Number+a.Currency)
-	}
-	slices.Sort(value)
-	password, totp, phone := s.credentials()
-	return append(value, put.Username, put.Name, fmt.Sprint(put.Tier), password, totp, phone)
 }
 
 func (s *splitLine) takeAccountsAndTier(part *command.PutCustomer) {
@@ -143,7 +125,7 @@ func (s *splitLine) takeCredentials(part *command.PutCustomer) {
 		isNew := s.whole.plan.Replaced&kind != 0 && value != ""
 		waits := isNew && s.waits(kind.String(), value)
 		if waits && resets && kind == journal.CredentialPassword {
-			s.waits("resetPassword", value) // for addApprovedReset
+			s.waits(passwordReset, value) // for addApprovedReset
 		}
 		revoked = waits && resets && !*partResets
 		switch {
@@ -170,6 +152,10 @@ func (s *splitLine) takeCredentials(part *command.PutCustomer) {
 func (s *splitLine) splitPartner() {
 	l := s.whole
 	old := &l.base.Partner
+	if old.ID == 0 {
+		s.changeWaits(s.partnerChange())
+		return
+	}
 	part := proto.CloneOf(l.command.GetPutPartner())
 	part.Name = old.Name
 	part.Line.Partial = true
@@ -187,9 +173,7 @@ func (s *splitLine) splitPartner() {
 	if waits("requireActivation") {
 		part.EndActivation = false
 	}
-	var in api.Partner
-	_ = record.Read(s.waiting.text, &in) // it has been read before
-	if waits("webhookSecret", in.WebhookSecret) {
+	if waits("webhookSecret", s.webhookSecret()) {
 		part.WebhookSecretSealed = old.WebhookSecretSealed
 		part.SymmetricWebhooks = part.SymmetricWebhooks && old.SymmetricWebhooks
 	}

@@ -29,8 +29,8 @@ type waitingLine struct {
 	source
 	name        string
 	shown       *command.WidenedRecord
-	values      [][]byte // the digests of those that are not approved
-	approval    []byte   // of the whole file, which holds for these values
+	changes     []Change // those that are not approved
+	approval    []byte   // of the whole file, which holds for these changes
 	partApplied bool
 	rejected    bool
 }
@@ -48,7 +48,6 @@ func (i *Job) wait(from source, l *Line) error {
 		return errTooManyWait
 	}
 	i.waiting[from.id] = &waitingLine{source: from, name: l.name, shown: &command.WidenedRecord{Text: l.plan.Widens.String()}}
-	i.partners = l.command.GetPutPartner() != nil
 	return nil
 }
 
@@ -77,24 +76,33 @@ func (i *Job) applyAllowed(w *waitingLine, l *Line) error {
 			return errOutdated // the rest is compared with what the part has left
 		}
 	}
-	w.values = s.unapproved
+	w.changes = s.unapproved
 	w.shown = &command.WidenedRecord{Id: w.id, Revision: l.base.History.GetRevision(), Scope: s.scope, Text: i.wideningsOf(l).String()}
 	return nil
 }
 
-// request describes the waiting lines, and returns their values.
-func (i *Job) request(lines []*waitingLine) (allow *command.AllowWidening, values [][]byte) {
-	allow = &command.AllowWidening{Partners: i.partners, Count: uint32(len(lines)), Reason: i.Reason, Operator: i.Operator}
+// shownDigestBytes is the part of a request's digest that operators compare.
+const shownDigestBytes = 16
+
+// request describes the waiting lines, and returns their changes.
+func (i *Job) request(lines []*waitingLine) (allow *command.AllowWidening, changes []Change) {
+	allow = &command.AllowWidening{Partners: i.OfPartners, Count: uint32(len(lines)), Reason: i.Reason, Operator: i.Operator}
 	room := shownBytesMax
 	for _, w := range lines {
-		values = append(values, w.values...)
+		changes = append(changes, w.changes...)
 		if room -= w.shown.SizeVT() + 3; room >= 0 { // with its tag and length
 			allow.Shown = append(allow.Shown, w.shown)
 		}
 	}
-	sum := sha256.Sum256(slices.Concat(values...))
-	allow.Digest = sum[:]
-	return allow, values
+	// The shown part leaves the revisions out, because a dry run does not raise them as a line's immediate part does.
+	shown := sha256.New()
+	rest := sha256.New()
+	for _, c := range changes {
+		shown.Write(c.Listed.Digest)
+		rest.Write(c.Value)
+	}
+	allow.Digest = slices.Concat(shown.Sum(nil)[:shownDigestBytes], rest.Sum(nil)[shownDigestBytes:])
+	return allow, changes
 }
 
 // decideWaiting imports as much of the waiting lines as is allowed, and asks a second operator for the rest.
@@ -108,9 +116,9 @@ func (i *Job) decideWaiting(ctx context.Context) {
 	if len(lines) == 0 || ctx.Err() != nil {
 		return
 	}
-	allow, values := i.request(lines)
-	approved, request, err := i.Approve(allow, values)
-	i.counts.Digest = fmt.Sprintf("%x", allow.Digest[:16])
+	allow, changes := i.request(lines)
+	approved, request, err := i.Approve(allow, changes)
+	i.counts.Digest = fmt.Sprintf("%x", allow.Digest[:shownDigestBytes])
 	i.counts.Request = request
 	switch {
 	case err != nil:
