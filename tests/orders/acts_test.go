@@ -34,13 +34,14 @@ type act struct {
 var acts = []act{
 	{"file", "unchanged stale stale first corrected", credentials | records, 6, (*sequence).importCustomer},
 	{"file", "password authenticator phone reset-password reset-authenticator reset-phone resets tidy no-phone", credentials, 8, (*sequence).importCustomer},
-	{"file", "account moved tier no-tier message renamed same-person other-person unmarked-person tidy", records, 10, (*sequence).importCustomer},
+	{"file", "account one-account moved tier no-tier message renamed same-person other-person unmarked-person tidy", records, 10, (*sequence).importCustomer},
 	{"file", "unchanged reset-password other-person", protections, 2, (*sequence).importCustomer},
-	{"file", "unchanged unchanged stale phone reset-phone strangers-phone own-phone account moved tier", nightlyFiles, 12, (*sequence).importCustomer},
+	{"file", "unchanged unchanged stale phone reset-phone strangers-phone own-phone no-phone tidy account one-account moved tier", nightlyFiles, 12, (*sequence).importCustomer},
 	{"next-customer", "widens widens widens changes blocked blocked readmitted", nightlyFiles, 6, (*sequence).changeNextCustomer},
 	{"next-partner", "widens widens changes locked", partners, 3, (*sequence).changeNextPartner},
+	{"enrol", "customers partners", records | partners, 1, (*sequence).enrol},
 	{"share-account", "", records, 1, (*sequence).shareAccount},
-	{"partner-file", "unchanged stale stale first replaced added no-certificate uri debit-max no-debit-max", partners, 10, (*sequence).importPartner},
+	{"partner-file", "unchanged stale stale first replaced added no-certificate uri one-uri debit-max no-debit-max", partners, 10, (*sequence).importPartner},
 
 	{"recover", "password phone authenticator keep-mandate unblock", credentials | protections, 3, (*sequence).recoverCustomer},
 	{"recover", "phone-only phone-only keep-phone", nightlyFiles, 2, (*sequence).decidePhone},
@@ -53,9 +54,11 @@ var acts = []act{
 	{"unlock-partner", "oldest newest unnamed", partners, 5, (*sequence).unlockPartner},
 	{"revoke-mandate", "", partners, 1, (*sequence).revokeMandate},
 	{"approve", "newest newest newest oldest for-tonight", anyTopic, 6, (*sequence).approve},
-	{"approve", "for-tonight", nightlyFiles, 6, (*sequence).approve},
+	{"approve", "for-tonight for-tonight by-deputy", nightlyFiles | partners, 6, (*sequence).approve},
 	{"approve-alone", "own-token shared-token support", anyTopic, 1, (*sequence).approveAlone},
 	{"reject", "", anyTopic, 1, (*sequence).reject},
+	{"withdraw", "", nightlyFiles | partners, 2, (*sequence).withdrawApproval},
+	{"remove-deputy", "", nightlyFiles | partners, 2, (*sequence).removeDeputy},
 
 	{"change-password", "", credentials, 3, (*sequence).changePassword},
 	{"reset", "code code code earlier-code passkey", credentials | protections, 4, (*sequence).resetPassword},
@@ -94,7 +97,11 @@ var sequels = map[string][]string{
 	"partner-file":   {"approve", "approve-alone", "reject"},
 	"next-customer":  {"approve", "block", "file"},
 	"next-partner":   {"approve", "lock-partner", "partner-file"},
-	"approve":        {"file", "partner-file", "next-customer", "next-partner", "block", "lock-partner"},
+	"approve":        {"file", "partner-file", "next-customer", "next-partner", "block", "lock-partner", "reject", "withdraw", "remove-deputy"},
+	"enrol":          {"approve", "approve-alone", "reject"},
+	"reject":         {"file", "partner-file", "withdraw"},
+	"withdraw":       {"file", "partner-file"},
+	"remove-deputy":  {"file", "partner-file", "withdraw"},
 	"recover":        {"reset", "approve"},
 	"reset-code":     {"forgot"},
 	"freeze":         {"block", "recover"},
@@ -114,6 +121,9 @@ var bankActs = []struct {
 	{"restart", (*bank).restart},
 	{"crash", (*bank).crashDuringDebits},
 }
+
+// ruleActs has what takes the place of "approvals-on" in every other bank with that step.
+var ruleActs = map[string]func(*bank){"approvals-on:new-records": (*bank).requireApprovalOfNewRecords}
 
 // disasterActs befall all sequences of a bank, too. Such a bank has an archive.
 var disasterActs = map[string]func(*bank){
@@ -198,6 +208,9 @@ func draw(seed int) []string {
 		if number>>i&1 == 0 { // so successive banks have every combination
 			steps[rounds[i]] = a.name
 		}
+	}
+	if number%4 == 2 {
+		steps[rounds[0]] += ":new-records"
 	}
 	steps = slices.Concat([]string{"link"}, withDisaster(steps, number), strings.Fields(ending))
 	if number%2 == 1 {

@@ -4,24 +4,38 @@ package orders
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
 // approvalLifetime is that of an import's request, and that of its approval.
 const approvalLifetime = 36 * time.Hour
 
+// personKind begins the kind of a right that stands for a whole new person.
+const personKind = "person with "
+
 // record is what imports and their approvals have given to one customer or partner.
 type record struct {
-	held     []right             // without a customer's credentials
-	approved map[right]time.Time // until when
-	asked    []*widening         // since its approvals last ended
+	held     []right // without a customer's credentials
+	approved []approval
+	asked    []*widening // since its approvals last ended
+}
+
+// approval lets an import change one field of a record, from what it was at the request to a right.
+type approval struct {
+	right
+	request, by string
+	until       time.Time
 }
 
 // widening is what a request shows of one record.
 type widening struct {
 	of     *record
 	rights []right
+	open   []right // those whose fields have not changed since
 	until  time.Time
 }
 
@@ -31,22 +45,44 @@ func (r *record) endApprovals() {
 	r.asked = nil
 }
 
-func (s *sequence) endAllApprovals() {
-	s.customerFile.endApprovals()
-	s.partnerFile.endApprovals()
+// change ends what was asked or approved for a field that changes. A new person has all fields.
+func (r *record) change(field kind) {
+	concerns := func(x right) bool { return x.kind == field || strings.HasPrefix(string(x.kind), personKind) }
+	r.approved = slices.DeleteFunc(r.approved, func(a approval) bool { return concerns(a.right) })
+	for _, w := range r.asked {
+		w.open = slices.DeleteFunc(w.open, concerns)
+	}
+}
+
+// rejectWidenings ends the approvals of the same values, whichever request they came from.
+func rejectWidenings(shown []*widening) {
+	for _, w := range shown {
+		w.of.approved = slices.DeleteFunc(w.of.approved, func(a approval) bool { return slices.Contains(w.rights, a.right) })
+	}
+}
+
+func (s *sequence) records() []*record {
+	all := []*record{&s.customerFile.record, &s.partnerFile.record}
 	for _, n := range s.neighbours {
-		n.endApprovals()
+		all = append(all, &n.record)
+	}
+	return all
+}
+
+func (s *sequence) endAllApprovals() {
+	for _, r := range s.records() {
+		r.endApprovals()
 	}
 }
 
 func (b *bank) ask(of *record, rights []right) *widening {
-	w := &widening{of, rights, b.now().Add(approvalLifetime)}
+	w := &widening{of, rights, slices.Clone(rights), b.now().Add(approvalLifetime)}
 	of.asked = append(of.asked, w)
 	return w
 }
 
 func (b *bank) isOpen(w *widening) bool {
-	return slices.Contains(w.of.asked, w) && b.now().Before(w.until)
+	return slices.Contains(w.of.asked, w) && len(w.open) > 0 && b.now().Before(w.until)
 }
 
 // mustBeApprovable allows for a newer request about the same record, which may replace this one.
@@ -55,26 +91,82 @@ func (b *bank) mustBeApprovable(w *widening) bool {
 }
 
 // approveWidenings tells the oracle that the bank has accepted the approval of an import's request.
-func (s *sequence) approveWidenings(shown []*widening) {
-	if !slices.ContainsFunc(shown, s.isOpen) {
+func (s *sequence) approveWidenings(r request, by string) {
+	if !slices.ContainsFunc(r.shown, s.isOpen) {
 		s.report(&violation{ruleApproval, "request", "a request is approved that has ended for all its records"})
 	}
-	for _, w := range shown {
+	for _, w := range r.shown {
 		if !s.isOpen(w) {
 			continue
 		}
-		if w.of.approved == nil {
-			w.of.approved = map[right]time.Time{}
-		}
-		for _, r := range w.rights {
-			w.of.approved[r] = s.now().Add(approvalLifetime)
+		for _, open := range w.open {
+			w.of.approved = append(w.of.approved, approval{open, r.number, by, s.now().Add(approvalLifetime)})
 		}
 	}
+	s.approvedImports = append(s.approvedImports, r)
 }
 
 // allows reports whether an import may give a right to the record now.
 func (b *bank) allows(to *record, r right) bool {
-	return !b.approval || b.now().Before(to.approved[r])
+	return !b.approval || slices.ContainsFunc(to.approved, func(a approval) bool { return a.right == r && b.now().Before(a.until) })
+}
+
+// unusedApprovals returns the sequence's approvals that a file can still use.
+func (s *sequence) unusedApprovals() (all []approval) {
+	for _, r := range s.records() {
+		all = append(all, r.approved...)
+	}
+	return slices.DeleteFunc(all, func(a approval) bool { return !s.now().Before(a.until) })
+}
+
+// withdrawApproval checks that exactly the unused approvals are listed, and rejects the request that was approved last.
+func (s *sequence) withdrawApproval(string) bool {
+	said, _ := s.command(operator, "approvals", "list")
+	unused := false
+	for _, r := range s.approvedImports {
+		unused = slices.ContainsFunc(s.unusedApprovals(), func(a approval) bool { return a.request == r.number })
+		if listed := strings.Contains(said, "\nrequest "+r.number+" "); listed != unused {
+			s.report(&violation{ruleOneChange, "list", fmt.Sprintf("approval %s is listed: %t; it is unused: %t", r.number, listed, unused)})
+		}
+	}
+	if !unused {
+		return false
+	}
+	last := s.approvedImports[len(s.approvedImports)-1]
+	if !s.decide(operator, "approvals", "reject", last.number) {
+		s.report(&violation{ruleOneChange, "withdrawal", "an unused approval cannot be withdrawn"})
+	}
+	rejectWidenings(last.shown)
+	return true
+}
+
+// deputy is an operator who approves only for this sequence, and so can be removed without disturbing the others.
+func (s *sequence) deputy() string { return fmt.Sprint("deputy", s.id) }
+
+// addDeputy issues the token anew if it was removed.
+func (s *sequence) addDeputy() {
+	token := filepath.Join(s.dir, s.deputy())
+	if _, err := os.Stat(token); err != nil {
+		s.decideTogether(s.Bank, "operators", "add", s.deputy(), "--role=operator", "--out="+token)
+	}
+}
+
+func (s *sequence) removeDeputy(string) bool {
+	said, ok := s.command(operator, "operators", "remove", s.deputy(), "--reason=stolen", "--yes")
+	if !ok {
+		return false
+	}
+	s.must(os.Remove(filepath.Join(s.dir, s.deputy())))
+	byDeputy := func(a approval) bool { return a.by == s.deputy() }
+	for _, a := range s.unusedApprovals() {
+		if byDeputy(a) && !strings.Contains(said, "approval of request "+a.request+" ") {
+			s.report(&violation{ruleOneChange, "removal", "the removal does not name the approval " + a.request})
+		}
+	}
+	for _, r := range s.records() {
+		r.approved = slices.DeleteFunc(r.approved, byDeputy)
+	}
+	return true
 }
 
 // split returns which of the rights that a line adds must apply, and which must wait. It uses up the record's approvals.
@@ -85,7 +177,7 @@ func (s *sequence) split(of *record, added []right, lineWaits bool) (allowed, wa
 		s.report(&violation{ruleHolds, "line", fmt.Sprint("a line waits, although all that it adds is approved: ", added)})
 	}
 	if !lineWaits && len(waiting) > 0 {
-		s.report(&violation{ruleApproval, "line", fmt.Sprint("a line is imported without an approval of ", waiting)})
+		s.report(&violation{ruleOneChange, "line", fmt.Sprint("a line is imported without an approval of ", waiting)})
 	}
 	if len(allowed) > 0 {
 		of.endApprovals()
@@ -96,6 +188,9 @@ func (s *sequence) split(of *record, added []right, lineWaits bool) (allowed, wa
 
 // hold gives a record these rights, and withdraws its others.
 func (s *sequence) hold(of *record, rights []right) {
+	for _, r := range slices.Concat(without(of.held, rights), without(rights, of.held)) {
+		of.change(r.kind)
+	}
 	for _, r := range without(of.held, rights) {
 		s.withdraw(r, r.kind == certificate && len(s.locks) > 0)
 	}

@@ -43,14 +43,15 @@ func (k key) amount() string { return fmt.Sprintf("%d.%02d", k/100, k%100) }
 // bank is what sequences share.
 type bank struct {
 	*banktest.Bank
-	dir       string         // for tokens and import files
-	authority *pki.Authority // of partners
-	sequences []*sequence
-	approval  bool
-	keys      key // how many were given out
-	opened    time.Time
-	ahead     time.Duration // of the journal's time
-	oldDisk   string        // which the last restore has replaced
+	dir        string         // for tokens and import files
+	authority  *pki.Authority // of partners
+	sequences  []*sequence
+	approval   bool
+	newRecords bool // they need approval too
+	keys       key  // how many were given out
+	opened     time.Time
+	ahead      time.Duration // of the journal's time
+	oldDisk    string        // which the last restore has replaced
 }
 
 // run takes sequences through a new bank. They must have the same bankActs in the same rounds.
@@ -116,7 +117,7 @@ func (b *bank) play(round int) {
 			return
 		}
 	}
-	for _, table := range []map[string]func(*bank){disasterActs, clockActs, outageActs, waitActs} {
+	for _, table := range []map[string]func(*bank){ruleActs, disasterActs, clockActs, outageActs, waitActs} {
 		if do := table[playing[0].step]; do != nil {
 			do(b)
 			return
@@ -139,6 +140,12 @@ func (s *sequence) take(step string) (succeeded bool) {
 func (b *bank) requireApproval() {
 	b.Operate(0, []string{"approvals", "on", "--imports", "--reason=test", "--yes"})
 	b.approval = true
+}
+
+func (b *bank) requireApprovalOfNewRecords() {
+	b.Operate(0, []string{"approvals", "on", "--new-records", "--reason=test", "--yes"})
+	b.approval = true
+	b.newRecords = true
 }
 
 // restart begins from the snapshot that a backup makes. After a crash, the node replays its log.

@@ -53,7 +53,7 @@ func (s *sequence) changeNeighbour(what, way string, send func(way string) bool)
 	if n == nil {
 		n = &neighbour{what: what, id: s.id + neighbourOffset}
 		s.neighbours[what] = n
-		s.importLines(what, n.line(n.taken))
+		s.addNeighbour(n)
 	}
 	id, reason := strconv.Itoa(n.id), fmt.Sprint("--reason=case-", n.blockers)
 	var ok bool
@@ -71,13 +71,43 @@ func (s *sequence) changeNeighbour(what, way string, send func(way string) bool)
 	case "readmitted":
 		s.decideTogether(s.Bank, what, "remove", "--id", id)
 		ok = s.decide(operator, what, "readmit", "--id", id)
-		s.importLines(what, n.line(n.taken))
+		s.addNeighbour(n)
 	}
 	if ok {
 		n.blockers++
 		n.endApprovals()
 	}
 	return ok
+}
+
+// addNeighbour imports the new record, with an approval if that is needed.
+func (s *sequence) addNeighbour(n *neighbour) {
+	said, _ := s.importLines(n.what, n.line(n.taken))
+	if number := printedRequest.FindStringSubmatch(said); number != nil {
+		s.decide(approver, "approvals", "approve", number[1])
+		s.importLines(n.what, n.line(n.taken))
+	}
+}
+
+// enrol has one operator import a new partner, or a new customer with an account that only the core knows.
+func (s *sequence) enrol(what string) bool {
+	id := 1000 + int(s.newKey(0))
+	line := fmt.Sprintf(`{"id":%d,"name":"Kiosk"}`, id)
+	show := []string{what, "show", strconv.Itoa(id)}
+	if what == ofCustomers {
+		account := fmt.Sprintf(accountFormat, fmt.Sprint("6333", id))
+		line = fmt.Sprintf(`{"id":%d,"username":"new%[1]d","password":"herons-by-the-lake","phone":"+8613900000000","accounts":[%s]}`, id, account)
+		show = []string{what, "show", fmt.Sprint("new", id)}
+	}
+	send := func(allowed bool) (said string) {
+		said, _ = s.importLines(what, line)
+		if _, exists := s.command(operator, show...); exists != allowed {
+			s.report(&violation{ruleApproval, "new record", fmt.Sprintf("the new record exists: %t; it should: %t", exists, allowed)})
+		}
+		return said
+	}
+	s.awaits(send(!s.newRecords), request{approved: func() {}, repeat: func() { send(true) }})
+	return true
 }
 
 // hasValue asks the bank whether the neighbour has the value of its line. Only the preview of a recovery names a phone.
@@ -146,7 +176,7 @@ func (s *sequence) importFile(what, fields string) *outcome {
 
 // keepRequest keeps the request of a file, if it has made one.
 func (s *sequence) keepRequest(o *outcome, repeat func()) {
-	s.awaits(o.said, request{shown: o.shown, approved: func() { s.approveWidenings(o.shown) }, repeat: repeat})
+	s.awaits(o.said, request{shown: o.shown, repeat: repeat})
 }
 
 func (o *outcome) applied() bool { return !o.rejected && !o.waits }

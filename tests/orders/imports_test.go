@@ -116,6 +116,8 @@ func (s *sequence) importCustomer(way string) bool {
 		l.accounts = []right{s.invent(account)}
 	case "account":
 		l.accounts = []right{l.accounts[0], s.invent(account)}
+	case "one-account":
+		l.accounts = l.accounts[:1]
 	case "tier":
 		l.tier = other(l.tier, "1", "0")
 	case "no-tier":
@@ -191,6 +193,9 @@ func (s *sequence) sendCustomer(l customerLine) bool {
 		s.takeSamePerson(l, o)
 	}
 	if o.applied() {
+		if l.name != f.applied.name {
+			f.change("name")
+		}
 		f.applied = l
 	}
 	f.outcome = o
@@ -215,7 +220,7 @@ func (s *sequence) isOtherPerson(l customerLine) bool {
 func (s *sequence) takeOtherPerson(l customerLine, o *outcome) {
 	f := &s.customerFile
 	rights := slices.Concat(l.credentials[:], l.grants())
-	person := []right{{kind(fmt.Sprint("person with ", rights)), l.name}}
+	person := []right{{kind(fmt.Sprint(personKind, rights)), l.name}}
 	s.split(&f.record, person, o.waits)
 	if o.waits {
 		s.hold(&f.record, without(f.held, s.issued[account]))
@@ -249,6 +254,9 @@ func (s *sequence) takeSamePerson(l customerLine, o *outcome) {
 	s.hold(&f.record, without(l.grants(), waiting))
 	for i, r := range l.credentials {
 		replaced := o.replaced[r.kind] > 0
+		if replaced {
+			f.change(r.kind)
+		}
 		leftOut := r.n == 0 && !strings.Contains(o.warnings, "the "+string(r.kind)) // a warning says that it is protected
 		switch {
 		case slices.Contains(waiting, r):
@@ -280,6 +288,7 @@ func (s *sequence) takeCredential(r right, revokesOld bool) {
 		s.withdraw(s.current[r.kind], revokesOld)
 		s.reinstate(r)
 		s.current[r.kind] = r
+		s.customerFile.change(r.kind)
 		s.revokeAll(session)
 	}
 }
@@ -312,6 +321,8 @@ func (s *sequence) importPartner(way string) bool {
 		l.debitMax = other(l.debitMax, aboveDebitMax.amount(), "1000.00")
 	case "no-debit-max":
 		l.debitMax = ""
+	case "one-uri":
+		l.uris = l.uris[:1]
 	}
 	return s.sendPartner(*l)
 }

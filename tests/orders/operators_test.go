@@ -31,7 +31,7 @@ const importRequestsMax = 50
 type request struct {
 	number   string
 	shown    []*widening // of an import
-	approved func()      // tells the oracle
+	approved func()      // tells the oracle; nil if shown does
 	repeat   func()      // what the requester must then run again; may be nil
 }
 
@@ -89,7 +89,9 @@ func (s *sequence) awaits(said string, r request) bool {
 }
 
 func (s *sequence) rejectOldest() {
-	s.decide(operator, "approvals", "reject", s.requests[0].number)
+	if s.decide(operator, "approvals", "reject", s.requests[0].number) {
+		rejectWidenings(s.requests[0].shown)
+	}
 	s.requests = s.requests[1:]
 }
 
@@ -108,16 +110,26 @@ func (s *sequence) approve(way string) bool {
 	i := pick(way, len(s.requests))
 	r := s.requests[i]
 	s.requests = slices.Delete(s.requests, i, i+1)
-	ok := s.decide(approver, "approvals", "approve", r.number)
-	if ok {
-		r.approved()
-		if r.repeat != nil && way != "for-tonight" {
-			r.repeat()
-		}
-	} else if slices.ContainsFunc(r.shown, s.mustBeApprovable) {
-		s.report(&violation{ruleHolds, "request", "a request cannot be approved, although it has not ended for all its records"})
+	by := approver
+	if way == "by-deputy" {
+		s.addDeputy()
+		by = s.deputy()
 	}
-	return ok
+	if !s.decide(by, "approvals", "approve", r.number) {
+		if slices.ContainsFunc(r.shown, s.mustBeApprovable) {
+			s.report(&violation{ruleHolds, "request", "a request cannot be approved, although it has not ended for all its records"})
+		}
+		return false
+	}
+	if r.approved != nil {
+		r.approved()
+	} else {
+		s.approveWidenings(r, by)
+	}
+	if forTonight := way == "for-tonight" || way == "by-deputy"; r.repeat != nil && !forTonight {
+		r.repeat()
+	}
+	return true
 }
 
 func pick(way string, n int) int {
@@ -146,6 +158,7 @@ func (s *sequence) reject(string) bool {
 	r := &s.requests[len(s.requests)-1]
 	ok := s.decide(approver, "approvals", "reject", r.number)
 	if ok {
+		rejectWidenings(r.shown)
 		r.shown = nil
 		r.approved = func() { s.report(&violation{ruleApproval, "request", "a rejected request is approved"}) }
 	}

@@ -19,6 +19,7 @@ const (
 	ruleOnce       = "no key is charged twice"
 	ruleFinal      = "a final status agrees with the core"
 	ruleHolds      = "an approval holds for the record and value that were shown"
+	ruleOneChange  = "an approval covers one change, and is listed until it is used or ended"
 	ruleWayBack    = "an honest customer can always get back to paying by the steps that netbank prints"
 	ruleCodeBound  = "a code pays only what it was sent for, and only while it is valid"
 	ruleCodeWorks  = "a code that was sent can be entered"

@@ -156,8 +156,18 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 		"file:no-phone file:reset-authenticator change-password get-back",
 		"file:reset-phone recover:phone approve:newest reset:code file:unchanged pay:phone",
 		"file:reset-phone approve:newest file:phone file:tidy file:resets try-forbidden get-back",
-		"partner-file:debit-max partner-file:debit-max approve:for-tonight partner-file:no-debit-max partner-file:stale",
 	)
+	f("link approvals-on",
+		"file:reset-password approve:for-tonight reset-code forgot:phone file:tidy try-forbidden pay:phone",
+		"file:reset-password approve:for-tonight file:tidy pay:phone",
+		"partner-file:debit-max partner-file:debit-max approve:for-tonight partner-file:no-debit-max partner-file:stale try-forbidden approve:newest",
+		"file:phone approve:for-tonight file:no-phone file:stale try-forbidden approve:newest",
+		"file:phone approve:by-deputy remove-deputy file:unchanged try-forbidden approve:by-deputy file:unchanged",
+		"file:phone approve:for-tonight withdraw file:unchanged try-forbidden approve:newest",
+		"file:phone next-customer:widens approve:for-tonight reject file:unchanged try-forbidden approve:newest",
+		"enrol:customers enrol:partners",
+	)
+	f("approvals-on:new-records", "enrol:customers approve:newest", "enrol:partners approve:newest", "next-customer:readmitted next-partner:widens")
 	f("approvals-on block:phone-lost file:phone approve:for-tonight restore:backup", "file:unchanged block:phone-lost approve:newest")
 	f("approvals-on file:phone partner-file:uri approve:for-tonight cold-start:next-day approve:for-tonight cold-start:next-day",
 		"partner-file:unchanged file:unchanged")

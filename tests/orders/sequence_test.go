@@ -72,6 +72,7 @@ type sequence struct {
 	accountOf         map[right]right       // by mandate
 	requests          []request
 	requestsMade      int
+	approvedImports   []request // oldest first
 	blocks, locks     []string  // of the customer and of the partner, oldest first
 	lastCode          time.Time // of the authenticator
 	lastDebit         debit
@@ -182,6 +183,7 @@ func (s *sequence) revokeOthers(kept right) {
 func (s *sequence) replace(by right) {
 	if s.current[by.kind] != by {
 		s.revoke(s.current[by.kind])
+		s.customerFile.change(by.kind)
 	}
 	s.current[by.kind] = by
 }
