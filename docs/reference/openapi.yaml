@@ -640,12 +640,17 @@ paths:
       operationId: getStatement
       summary: The calling partner's payments, debits and refunds of a day that moved money or are in doubt.
       description: >
-        Accept chooses JSON (the default), CSV or camt.053. A final day never changes; what becomes known later is a correction on that later day. The
+        format, or else Accept, chooses JSON (the default), CSV or camt.053. A final day never changes; what becomes known later is a correction on that later day. The
         answer is streamed, and the connection is cut if it cannot be completed. A day that has not begun, is from before statements began or is no longer
         kept gets 400 with PERIOD_INVALID. Until all the bank's coordinators are upgraded, the answer is 503 with the reason upgrading.
       parameters:
         - {name: date, in: path, required: true, description: "In the bank's time zone.", schema: {type: string, format: date}}
-        - {name: format, in: query, description: "camt.053 for accounting programs: the booked entries of one currency, with plain dates. It overrides Accept.", schema: {type: string, enum: [camt.053-booked]}}
+        - name: format
+          in: query
+          description: >
+            It overrides Accept. camt.053-booked is for accounting programs: the booked entries of one currency, with plain dates. An unknown name
+            is ignored, and the answer has a Warning.
+          schema: {type: string, enum: [json, csv, camt.053, camt.053-booked]}
         - {name: currency, in: query, description: "Required by camt.053-booked; other formats ignore it.", schema: {type: string}}
         - $ref: '#/components/parameters/RequestID'
       responses:
@@ -653,6 +658,7 @@ paths:
           description: The statement.
           headers:
             Netbank-Statement-Status: {required: true, schema: {type: string, enum: [open, final, incomplete]}}
+            Warning: {description: "With the code 299: format is unknown, so Accept has chosen.", schema: {type: string}}
             X-Request-ID: {$ref: '#/components/headers/RequestID'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -31,13 +32,13 @@ var (
 	problemNoJournal       = unavailable(CodeCapacity, "the bank cannot read its statements now")
 )
 
+// warningUnknownFormat is a Warning header (RFC 7234, section 5.5).
+const warningUnknownFormat = `299 - "format: is unknown and was ignored; use json, csv, camt.053 or camt.053-booked"`
+
 // statement streams the caller's own statement of a day. No parameter names a partner.
 func (a *API) statement(ctx *fasthttp.RequestCtx, p *partner) {
 	date, _ := ctx.UserValue("date").(string)
-	format, ok := preferred(acceptOf(ctx), statement.JSON, statement.CSV, statement.Camt)
-	if string(ctx.QueryArgs().Peek("format")) == string(statement.Booked) { // Accept cannot tell the two forms of camt.053 apart
-		format, ok = statement.Booked, true
-	}
+	format, ok := chooseStatementFormat(ctx)
 	if !ok {
 		a.problem(ctx, problemStatementFormat)
 		return
@@ -63,6 +64,34 @@ func (a *API) statement(ctx *fasthttp.RequestCtx, p *partner) {
 		ctx.SetContentType(format.MediaType())
 		ctx.SetBodyStream(&statementBody{s, ctx.Conn(), a.logger.With("partner", p.id, "date", date)}, -1)
 	}
+}
+
+// chooseStatementFormat returns the format that the query names, or else the one that Accept prefers. An unknown name gets a
+// warning instead of a refusal, because releases up to 0.5.0 have answered such requests.
+func chooseStatementFormat(ctx *fasthttp.RequestCtx) (statement.Format, bool) {
+	name := string(ctx.QueryArgs().Peek("format"))
+	if format, ok := parseStatementFormat(name); ok {
+		return format, true
+	}
+	if name != "" {
+		ctx.Response.Header.Set(fasthttp.HeaderWarning, warningUnknownFormat)
+	}
+	return preferred(acceptOf(ctx), statement.JSON, statement.CSV, statement.Camt)
+}
+
+// parseStatementFormat ignores letter case and separators, so that CAMT053 is not taken for an unknown name.
+func parseStatementFormat(name string) (statement.Format, bool) {
+	switch strings.NewReplacer(".", "", "-", "", "_", "", " ", "").Replace(strings.ToLower(name)) {
+	case "json":
+		return statement.JSON, true
+	case "csv":
+		return statement.CSV, true
+	case "camt053", "xml":
+		return statement.Camt, true
+	case "camt053booked":
+		return statement.Booked, true
+	}
+	return "", false
 }
 
 // statementBody is read and closed by the server. After an error, the server closes the connection without the last chunk, so

@@ -1,8 +1,10 @@
 package partner
 
 import (
+	"bytes"
 	"errors"
 	"io"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -37,7 +39,9 @@ func (c *contract) statements() {
 	for _, accept := range []string{"", "text/csv", "application/xml"} {
 		c.check(h, "GET", pathStatement, statementOfTheDay, "", 200, "Accept", accept)
 	}
-	c.check(h, "GET", pathStatement, statementOfTheDay+"?format=camt.053-booked&currency=CNY", "", 200)
+	for _, format := range []string{"json", "csv", "camt.053", "camt.053-booked&currency=CNY"} {
+		c.check(h, "GET", pathStatement, statementOfTheDay+"?format="+format, "", 200)
+	}
 	c.check(h, "GET", pathStatement, statementOfTheDay+"?format=camt.053-booked", "", 400)
 	c.check(h, "GET", pathStatement, "/v1/statements/2026-11-12", "", 200)
 	c.check(h, "GET", pathStatement, "/v1/statements/2026-11-13", "", 400)
@@ -79,4 +83,48 @@ func TestStatement_ThatBreaksOffIsAnErrorOfTheTransfer(t *testing.T) {
 	if text, err := io.ReadAll(answer.Body); answer.StatusCode != 200 || !errors.Is(err, io.ErrUnexpectedEOF) || strings.Contains(string(text), "\nend,") {
 		t.Errorf("%d, %v after %d bytes", answer.StatusCode, err, len(text))
 	}
+}
+
+func TestStatement_FormatTakesEachFormatsName(t *testing.T) {
+	b := statementtest.New(t)
+	b.Pay(1, 1_00, "CNY", "order-1")
+	b.Pass(1)
+	h := withStatements(t, b)
+	f := func(name, accept string, want statement.Format, wantWarning bool) {
+		t.Helper()
+		s, err := statement.NewSource(b).Open(1, statementtest.Date, want, "CNY")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		text, err := io.ReadAll(s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := h.do(request(t, "GET", statementOfTheDay+"?currency=CNY&format="+url.QueryEscape(name), "", "Accept", accept))
+		if got := r.Header.Get("Content-Type"); r.StatusCode != 200 || got != want.MediaType() || !bytes.Equal(r.body, text) {
+			t.Errorf("format=%s with Accept %q: %d and %s, want %s", name, accept, r.StatusCode, got, want)
+		}
+		if warning := r.Header.Get("Warning"); (warning != "") != wantWarning {
+			t.Errorf("format=%s has the warning %q", name, warning)
+		}
+	}
+	const warned = true
+	const silent = false
+	for _, format := range []statement.Format{statement.JSON, statement.CSV, statement.Camt, statement.Booked} {
+		for _, accept := range []string{"", "application/json", "text/csv", "text/html"} {
+			f(string(format), accept, format, silent)
+		}
+	}
+	f("CSV", "", statement.CSV, silent)
+	f("camt053", "", statement.Camt, silent)
+	f("CAMT_053", "", statement.Camt, silent)
+	f("xml", "", statement.Camt, silent)
+	f("camt-053-booked", "", statement.Booked, silent)
+	f("", "text/csv", statement.CSV, silent)
+
+	// Releases up to 0.5.0 have answered these, so they are not refused.
+	f("pdf", "", statement.JSON, warned)
+	f("excel", "text/csv", statement.CSV, warned)
+	f("camt.054", "application/xml", statement.Camt, warned)
 }
