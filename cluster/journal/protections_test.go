@@ -60,6 +60,9 @@ func TestProtections_OnlyThoseInForceAreKept(t *testing.T) {
 	if !f("approvals", &command.SetApprovalRule{On: true, Imports: true, Reason: "audit", Operator: "ann"}).m.ImportsNeedApproval() {
 		t.Error("imports need no approval")
 	}
+	if !f("approvals", &command.SetApprovalRule{On: true, NewRecords: true, Reason: "audit", Operator: "ann"}).m.NewRecordsNeedApproval() {
+		t.Error("new records need no approval")
+	}
 	newGuardedBank(t).goBack("operator", removing("bob"))
 	b, mandate := withMandate(t)
 	b.goBack("daily-limit partner-revocation", b.dailyLimit(5), &command.RevokeMandate{MandateId: mandate[:], Partner: 1})

@@ -36,7 +36,7 @@ const (
 	VersionSafeguards = 25 // approvals of imports hold per record; lost payments count as in doubt
 	VersionResend     = 26 // a one-time code is sent again; one that was right does not count against CodesPerHour
 	VersionLanes      = 27 // the fair line with its lanes and reserves; the longest wait
-	VersionRevisions  = 28 // an approval covers one change; new records can wait; a late resend makes a new code; lock-outs void clicks; the bank's day
+	VersionRevisions  = 28 // an approval covers one change; new records can wait; a lock-out voids clicks; limits go by the statements' day
 	VersionNewest     = VersionRevisions
 )
 

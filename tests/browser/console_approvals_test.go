@@ -34,7 +34,15 @@ func (c *consoleLab) operators(t *testing.T) {
 		o.sees("#result.good")
 	}
 	customer := c.Customers[0].Username
-	c.netbank(t, "approvals", "on", "--reason", "two operators", "--yes")
+	as := func(name string, args ...string) (string, error) {
+		said, err := exec.Command(programs.Bank, append(args, "--operator", c.address, "--operator-token-file", filepath.Join(dir, name))...).CombinedOutput()
+		return string(said), err
+	}
+	partners := filepath.Join(dir, "partners")
+	if err := os.WriteFile(partners, []byte(`{"id":77,"name":"<b>Kiosk</b>","redirectURIs":["https://kiosk.example/"]}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.netbank(t, "approvals", "on", "--new-records", "--reason", "two operators", "--yes")
 	for _, step := range []struct{ language, blocked, second, decision string }{{"en", "sue: stolen", "2", "reject"}, {"zh-CN", "已冻结", "4", "approve"}} {
 		sue := signedIn("sue", step.language)
 		sue.fill("#username", customer)
@@ -56,11 +64,26 @@ func (c *consoleLab) operators(t *testing.T) {
 		done(ann, "found")
 		c.netbank(t, "customers", "unblock", customer, "--block", step.second, "--reason", "found", "--yes")
 
-		if said, err := exec.Command(programs.Bank, "approvals", "off", "--reason", "a <b>quiet</b> week", "--yes",
-			"--operator", c.address, "--operator-token-file", filepath.Join(dir, "ann")).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, said)
+		if said, _ := as("ann", "partners", "import", partners, "--reason", "new contract"); !strings.Contains(said, "waiting for a second operator 1") {
+			t.Fatal(said)
 		}
 		o := signedIn("李娜", step.language)
+		o.goTo("/approvals")
+		o.click(`a[href^="/actions/approve-request"]`)
+		o.sees("#confirm")
+		o.inspect("action-approve-import")
+		done(o, "compared")
+		o.goTo("/approvals")
+		o.reads("<b>Kiosk</b>")
+		o.inspect("approvals-unused")
+		o.click(`#unused a[href^="/actions/reject-request"]`)
+		o.sees("#confirm")
+		o.inspect("action-withdraw-approval")
+		done(o, "a mistake")
+
+		if said, err := as("ann", "approvals", "off", "--reason", "a <b>quiet</b> week", "--yes"); err != nil {
+			t.Fatalf("%v: %s", err, said)
+		}
 		o.goTo("/approvals")
 		o.reads("a <b>quiet</b> week")
 		o.inspect("approvals")
