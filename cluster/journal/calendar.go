@@ -50,6 +50,37 @@ func (d Day) AddMonths(n int) Day {
 	return min(dayOfDate(same), dayOfDate(last))
 }
 
+// limitDay is the day on which daily limits count now.
+type limitDay struct {
+	date   Day
+	start  Millis
+	offset UTCOffset
+}
+
+// today returns the day of a limit that was set at a UTC offset. From VersionRevisions on, that offset counts only in a bank
+// without statistics. Otherwise the day is that of the statements, which has 23 or 25 hours when the clocks change.
+func (m *Machine) today(offset UTCOffset) limitDay {
+	followsBank := m.newest >= VersionRevisions && m.statistics.since != 0
+	if followsBank {
+		offset = m.statistics.offset
+	}
+	date := DayOf(m.now, offset)
+	open := &m.book.today
+	whole := open.From > m.book.since // statements may have begun in the course of their first day
+	if followsBank && whole && open.Day >= date {
+		return limitDay{open.Day, open.From, offset}
+	}
+	return limitDay{date, date.Start(offset), offset}
+}
+
+// dateOf is DayOf, also for a moment near the day's start that had another offset.
+func (d limitDay) dateOf(at Millis) Day {
+	if at < d.start {
+		return min(DayOf(at, d.offset), d.date-1)
+	}
+	return max(DayOf(at, d.offset), d.date)
+}
+
 // Period is the length of time to which a limit of a mandate applies.
 type Period uint8
 

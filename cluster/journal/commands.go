@@ -112,7 +112,7 @@ var commandTable = indexByBody(
 	row((*Command).GetCountRefusals, (*Machine).countRefusals, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetNoteBackup, (*Machine).noteBackup, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetNoteArchive, (*Machine).noteArchive, VersionArchive, needsNothing, noSubject),
-	row((*Command).GetRecordMinute, (*Machine).recordMinute, VersionStatistics, needsNothing, noSubject),
+	row((*Command).GetRecordMinute, (*Machine).recordMinute, VersionStatistics, minuteNeeds, noSubject),
 
 	// Membership.
 	row((*Command).GetPutAuthority, (*Machine).putAuthority, Version, needsNothing, noSubject),

@@ -77,6 +77,7 @@ func TestVersions_DependOnTheFieldsThatAreSet(t *testing.T) {
 	f(&command.BlockCustomer{}, 22, 5)
 	f(&command.BlockCustomer{Beside: true}, 22, 22)
 	f(&command.LockPartner{Number: 1}, 22, 22)
+	f(&command.RecordMinute{}, 28, 16)
 	f(&command.RecoverCustomer{UnblockNumber: 1}, 22, 22)
 	f(&command.PutCustomer{}, 6, 1)
 	f(&command.PutCustomer{Person: command.Person_PERSON_SAME}, 14, 1)

@@ -619,7 +619,7 @@ func (m *Machine) customer(id CustomerID) (c Customer, ok bool) {
 		if err == nil && !whole {
 			err = errFactors
 		}
-		c.ByTOTP, c.DailyLimits, c.Headroom = m.sumsByTOTP(id), m.dailyLimits.of(id), m.headroomOf(&c)
+		c.ByTOTP, c.DailyLimits, c.Headroom = m.sumsByTOTP(id), m.dailyLimitsOf(id), m.headroomOf(&c)
 	}
 	if err != nil {
 		m.fail(err)

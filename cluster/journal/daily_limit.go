@@ -19,7 +19,7 @@ type DailyLimit struct {
 
 // Left returns what may still be paid at a moment.
 func (l *DailyLimit) Left(at Millis) int64 {
-	if DayOf(at, l.Offset) != l.Day {
+	if DayOf(at, l.Offset) > l.Day {
 		return l.Minor
 	}
 	return max(l.Minor-l.Used, 0)
@@ -89,8 +89,18 @@ func (t *dailyLimitTable) of(customer CustomerID) (all []DailyLimit) {
 	return all
 }
 
-func (r *dailyLimitRecord) usedAt(at Millis) int64 {
-	if DayOf(at, r.offset) != r.day {
+// dailyLimitsOf returns a customer's limits, with the offsets that count now.
+func (m *Machine) dailyLimitsOf(customer CustomerID) []DailyLimit {
+	all := m.dailyLimits.of(customer)
+	for i := range all {
+		all[i].Offset = m.today(all[i].Offset).offset
+	}
+	return all
+}
+
+// usedOn returns the sum of a day. When the clocks go back, the record may be a day ahead, and then still counts.
+func (r *dailyLimitRecord) usedOn(date Day) int64 {
+	if date > r.day {
 		return 0
 	}
 	return r.used
@@ -103,14 +113,16 @@ func (m *Machine) withinDaily(customer CustomerID, r *paymentRecord) bool {
 		return true
 	}
 	limit := m.dailyLimits.cells.at(slot)
-	return r.minor <= limit.minor-limit.usedAt(m.now)
+	return r.minor <= limit.minor-limit.usedOn(m.today(limit.offset).date)
 }
 
 // countDaily counts a payment that is being granted.
 func (m *Machine) countDaily(r *paymentRecord) {
 	if slot := m.dailyLimits.find(r.customer, r.currency); slot != 0 {
 		limit := m.dailyLimits.cells.edit(slot)
-		limit.used, limit.day = limit.usedAt(m.now)+r.minor, DayOf(m.now, limit.offset)
+		today := m.today(limit.offset)
+		limit.used = limit.usedOn(today.date) + r.minor
+		limit.day = max(limit.day, today.date)
 		m.touchCustomer(PartFactors, r.customer)
 	}
 }
@@ -121,7 +133,8 @@ func (m *Machine) uncountDaily(r *paymentRecord) {
 	if slot == 0 || !r.sessionEpoch.SamePerson(m.access.cells.at(m.access.index[r.customer]).epoch) {
 		return
 	}
-	if limit := m.dailyLimits.cells.edit(slot); limit.usedAt(r.granted) >= r.minor {
+	limit := m.dailyLimits.cells.edit(slot)
+	if m.today(limit.offset).dateOf(r.granted) == limit.day && limit.used >= r.minor {
 		limit.used -= r.minor
 		m.touchCustomer(PartFactors, r.customer)
 	}
@@ -167,14 +180,14 @@ func (m *Machine) setDailyLimit(c *command.SetDailyLimit, out *Result) {
 	} else {
 		m.emit(&e)
 	}
-	if slot != 0 && !c.Remove && t.cells.at(slot).offset == offset {
+	today := m.today(offset)
+	if slot != 0 && !c.Remove && m.today(t.cells.at(slot).offset) == today {
 		t.cells.edit(slot).minor = c.Minor
 		return
 	}
 	if t.drop(customer, currency); !c.Remove {
-		today := DayOf(m.now, offset)
-		used := m.paidSince(customer, c.Currency, today.Start(offset)).Paid
-		t.add(dailyLimitRecord{customer: customer, currency: currency, minor: c.Minor, offset: offset, day: today, used: used})
+		used := m.paidSince(customer, c.Currency, today.start).Paid
+		t.add(dailyLimitRecord{customer: customer, currency: currency, minor: c.Minor, offset: offset, day: today.date, used: used})
 	}
 }
 

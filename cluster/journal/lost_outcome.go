@@ -219,7 +219,7 @@ func (m *Machine) countRecovered(r *paymentRecord) {
 		}
 	}
 	if slot := m.dailyLimits.find(r.customer, r.currency); slot != 0 {
-		if offset := m.dailyLimits.cells.at(slot).offset; DayOf(r.granted, offset) == DayOf(m.now, offset) {
+		if today := m.today(m.dailyLimits.cells.at(slot).offset); today.dateOf(r.granted) == today.date {
 			m.countDaily(r)
 		}
 	}

@@ -250,10 +250,10 @@ func (k *keeper) keepDailyLimits(now *Customer, name string) {
 	for _, l := range now.DailyLimits {
 		t, currency := &k.m.dailyLimits, [3]byte([]byte(l.Currency))
 		if slot := t.find(now.ID, currency); (slot == 0 || l.Minor < t.cells.at(slot).minor) && k.keeps(ProtectDailyLimit, name, true) {
-			today := DayOf(k.m.now, l.Offset)
-			used := k.m.paidSince(now.ID, l.Currency, today.Start(l.Offset)).Paid
+			today := k.m.today(l.Offset)
+			used := k.m.paidSince(now.ID, l.Currency, today.start).Paid
 			t.drop(now.ID, currency)
-			t.add(dailyLimitRecord{customer: now.ID, currency: currency, minor: l.Minor, offset: l.Offset, day: today, used: used})
+			t.add(dailyLimitRecord{customer: now.ID, currency: currency, minor: l.Minor, offset: l.Offset, day: today.date, used: used})
 		}
 	}
 }

@@ -90,8 +90,7 @@ func (t *spendingTable) add(r spendingRecord) uint32 {
 // turnDay begins a new table if the day begins at another time than the table's. No grant so far is later than last. Days
 // are those of the statistics, which follow the leader's time zone through daylight saving time.
 func (m *Machine) turnDay(last Millis) {
-	offset := m.statistics.offset
-	if start := max(DayOf(m.now, offset).Start(offset), 1); len(m.bankLimits) > 0 && start != m.spending.start {
+	if start := max(m.today(m.statistics.offset).start, 1); len(m.bankLimits) > 0 && start != m.spending.start {
 		anyGrant := m.stan != 0
 		m.spending = spendingTable{spendingState: spendingState{start: start, late: anyGrant && last >= start}}
 	}
@@ -152,11 +151,13 @@ func (m *Machine) uncountSpent(r *paymentRecord) {
 
 // headroomOf returns what the bank's limits allow a customer, in the currencies of the accounts that have any.
 func (m *Machine) headroomOf(c *Customer) (all []Headroom) {
+	today := m.today(m.statistics.offset)
+	until := (today.date + 1).Start(today.offset)
 	for _, currency := range m.bankLimits.Currencies() {
 		most := m.bankLimits.For(tierOf(c), currency)
 		if most != unlimited && slices.ContainsFunc(c.Accounts, func(a Account) bool { return a.Currency == currency }) {
 			access, _ := m.Access(c.ID)
-			all = append(all, Headroom{currency, most, m.spentBy(spenderOf(c.ID, access.Epoch, [3]byte([]byte(currency)))), m.spending.start + day})
+			all = append(all, Headroom{currency, most, m.spentBy(spenderOf(c.ID, access.Epoch, [3]byte([]byte(currency)))), until})
 		}
 	}
 	return all

@@ -181,8 +181,16 @@ func (m *Machine) recordMinute(c *command.RecordMinute, out *Result) {
 	record.Limit, record.Waiting, record.Workers = c.Limit, c.Waiting, c.Workers
 	m.putMinute(&record)
 	m.editRow(dayKey(DayOf(start, s.offset), WholeBank), func(r *Row) { r.Minutes[record.Condition]++ })
-	s.offset = offset // daylight saving time changes it
+	if offset != s.offset { // daylight saving time changes it
+		s.offset = offset
+		m.touchAll() // customers' daily limits name it
+	}
+	if m.version >= VersionRevisions {
+		m.needs(VersionRevisions) // see today
+	}
 }
+
+func minuteNeeds(*command.RecordMinute) versions { return effectiveFrom(VersionRevisions) }
 
 // closeMinute moves the counts of a minute that has ended to the Store.
 func (m *Machine) closeMinute() {
