@@ -37,7 +37,7 @@ func (m *Machine) authorise(c *command.Authorise, out *Result) {
 		m.answer(NotAllowed, out)
 	case !m.termHolds: // rule 3
 		m.answer(StaleTerm, out)
-	case m.partnerIndex[r.partner].locked():
+	case m.stopsClick(r.partner, c):
 		m.answer(PartnerLocked, out)
 	case !known:
 		m.answer(NotFound, out)

@@ -106,9 +106,15 @@ func (m *Machine) factorCounts(slot uint32, c *command.Authorise, p *Proof) Verd
 	return verdict
 }
 
-// ClickVerdict returns NoSession if the session of a waiting confirmation no longer counts, FactorUsed if its authenticator's
-// code has been used, and FactorRefused if its passkey was removed. Done promises nothing: the grant makes all checks.
+// ClickVerdict returns PartnerLocked if the partner of a waiting confirmation has been locked out since the click, NoSession if
+// its session no longer counts, FactorUsed if its authenticator's code has been used, and FactorRefused if its passkey was
+// removed. Done promises nothing: the grant makes all checks.
 func (m *Machine) ClickVerdict(c *command.Authorise) Verdict {
+	var id PaymentID
+	copy(id[:], c.PaymentId)
+	if slot, open := m.open.index[id]; open && m.stopsClick(m.open.cells.at(slot).partner, c) {
+		return PartnerLocked
+	}
 	slot, known := m.access.index[CustomerID(c.Customer)]
 	if !known {
 		return Done

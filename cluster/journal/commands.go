@@ -77,7 +77,7 @@ var commandTable = indexByBody(
 
 	// Partners, keys and housekeeping.
 	row((*Command).GetPutPartner, (*Machine).putPartner, Version, putPartnerNeeds, noSubject),
-	row((*Command).GetLockPartner, (*Machine).lockPartner, VersionSecurity, blockNeeds, noSubject),
+	row((*Command).GetLockPartner, (*Machine).lockPartner, VersionSecurity, lockNeeds, noSubject),
 	row((*Command).GetPutKey, (*Machine).putKey, Version, putKeyNeeds, noSubject),
 	row((*Command).GetKeepKey, (*Machine).keepKey, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetReseal, (*Machine).reseal, VersionReseal, resealNeeds, noSubject),

@@ -65,6 +65,7 @@
 // A confirmation may have waited for its seat. So its session and factor count as of the customer's click, at most
 // ClickAgeMax ago: their expiry, a newer sign-in and a later use of the factor do not matter (click.go). Everything else counts
 // as of the grant: the payment's expiry, the end of this or a newer session, the factor's removal, and a use of the same code.
+// A lock-out of the partner since the click counts even if it has ended.
 //
 // The grant names the payment's executor, and no second one is ever named: every later Authorise of the same customer
 // is answered with Attached, and its sender follows the first one's outcome. The payment's identity on the wire (fields

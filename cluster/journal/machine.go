@@ -381,7 +381,7 @@ func (m *Machine) putFinished(r *paymentRecord, text []byte) {
 const (
 	keyIBAN        = 'I' // + currency + IBAN: how many customers have that account, and its number
 	keyBlock       = 'b' // + customer: why the online access is blocked
-	keyBlockList   = 'C' // + 'c' + customer, or 'p' + partner: a BlockList
+	keyBlockList   = 'C' // + 'c' + customer, or 'p' + partner: a BlockList; + 'u' + partner: when it was last unlocked
 	keyCustomer    = 'c' // + id: a customer
 	keyDay         = 'd' // + day + partner: statistics
 	keyDenial      = 'D' // denials of the risk check, and their counts; see denials.go

@@ -1,6 +1,8 @@
 package journal
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -34,6 +36,7 @@ func (m *Machine) changeLocks(p *partnerRecord, c *command.LockPartner, out *Res
 	}
 	act := Act{Verb: VerbUnlockPartner, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: fmt.Sprint("partner ", c.Partner, detail)}
 	if !c.On {
+		m.noteUnlock(p.ID)
 		m.audit(act)
 		return
 	}
@@ -51,6 +54,47 @@ func (m *Machine) changeLocks(p *partnerRecord, c *command.LockPartner, out *Res
 // locked reports whether nothing new of the partner may be created or granted. Commands ask only after they have looked for
 // an earlier request with the same key, so that a repeat gets its true outcome.
 func (p *partnerRecord) locked() bool { return p.Lock.At != 0 || p.withdrawn }
+
+func lockNeeds(c *command.LockPartner) versions {
+	return effectiveFrom(VersionRevisions).atLeast(blockNeeds(c).known)
+}
+
+func unlockKey(id PartnerID) []byte {
+	return binary.BigEndian.AppendUint32([]byte{keyBlockList, 'u'}, uint32(id))
+}
+
+// noteUnlock stores that a lock-out of a partner ends now. From then on, stopsClick holds in batches of every version.
+func (m *Machine) noteUnlock(id PartnerID) {
+	if max(m.version, m.newest) >= VersionRevisions {
+		m.needs(VersionRevisions)
+		m.set(unlockKey(id), binary.BigEndian.AppendUint64(nil, uint64(m.now)))
+	}
+}
+
+var errUnlock = errors.New("the time of a partner's unlock is damaged")
+
+// stopsClick reports whether a partner is locked, or has been since a confirmation began to wait. Its customer may have been
+// told that the payment cannot be made, so an unlock must not bring the confirmation back.
+func (m *Machine) stopsClick(id PartnerID, c *command.Authorise) bool {
+	if m.partnerIndex[id].locked() {
+		return true
+	}
+	if c.ClickedMs == 0 {
+		return false
+	}
+	var unlocked int64
+	_, err := m.store.Get(unlockKey(id), func(value []byte) {
+		if len(value) != 8 {
+			m.fail(errUnlock)
+			return
+		}
+		unlocked = int64(binary.BigEndian.Uint64(value))
+	})
+	if err != nil {
+		m.fail(err)
+	}
+	return unlocked != 0 && c.ClickedMs < unlocked
+}
 
 // LockedOut reports whether operators have locked the partner, or it has no certificate.
 func (p *Partner) LockedOut() bool { return p.Lock.At != 0 || len(p.Fingerprints) == 0 }

@@ -102,6 +102,85 @@ func TestPartnerLock_AnOlderBatchTakesCertificatesAwayAsItDid(t *testing.T) {
 	b.debit(mandate, 10, ReasonNone)
 }
 
+func TestOutMeansOut_NoUnlockBringsAQueuedPaymentBack(t *testing.T) {
+	f := func(lock, unlock any) {
+		t.Helper()
+		b := newBankWithPasskey(t)
+		b.must(Done, partner(2))
+		b.must(Done, &command.StartStatistics{})
+		b.now += minute
+		b.must(Done, b.minuteAt(0))
+		gets := func(c *command.Authorise, want Verdict) {
+			t.Helper()
+			if early, got := b.m.ClickVerdict(c), b.do(c).Verdict; got != want || early != want {
+				t.Errorf("%T: the verdict is %v, and %v during the wait; want %v", lock, got, early, want)
+			}
+		}
+		first, later := b.create(1), b.create(2)
+		foreign := b.must(Done, b.creationBy(2)).Payment.ID
+		before := b.queue(b.byPasskey(first, "k", 0))
+		ofAnother := b.queue(b.byPasskey(foreign, "k", 0))
+		b.must(Done, lock)
+		during := b.queue(b.byPasskey(later, "k", 0))
+		gets(before, PartnerLocked)
+		b.must(Done, unlock)
+		b.restart()
+		gets(before, PartnerLocked)
+		gets(during, PartnerLocked)
+		gets(ofAnother, Done)
+		gets(b.queue(b.byPasskey(first, "k", 0)), Done)
+		b.pass(ClickAgeMax)
+		gets(during, PartnerLocked)
+	}
+	f(lockOf(1, true), lockOf(1, false))
+	f(withoutCertificate(), partner(1))
+}
+
+func TestPartnerLock_AnOlderBatchUnlocksAsItDid(t *testing.T) {
+	b := newBankWithPasskey(t)
+	c := b.queue(b.byPasskey(b.create(1), "k", 0))
+	b.inBatchOf(VersionLanes, lockOf(1, true))
+	b.inBatchOf(VersionLanes, lockOf(1, false))
+	if b.must(Done, c); b.m.Needs() >= VersionRevisions {
+		t.Errorf("the state needs version %d", b.m.Needs())
+	}
+}
+
+// As with TestRecordedJournalsReplay: if this fails, do not record again.
+func TestRecordedJournalWithAnUnlockAndAChangeOfTheClocks(t *testing.T) {
+	const fixture = "testdata/journal-v28-unlock-and-day"
+	if *record {
+		recordOn(t, "testdata/journal-v27-lanes", fixture, func(b *bank, apply func(body any)) {
+			pay := func(step int64) {
+				create := b.creationBy(71)
+				apply(create)
+				c := b.clickedNow(b.consent(PaymentID(create.PaymentId), step))
+				c.Customer = 281
+				c.DebtorAccount = account(281)
+				apply(c)
+			}
+			apply(&command.StartStatistics{UtcOffset: int32(summer), Statements: true})
+			apply(customer(281, "ida.berg"))
+			b.now = (DayOf(b.now, summer) + 2).Start(winter) - 10*minute
+			apply(&command.SignIn{Customer: 281})
+			apply(&command.SetDailyLimit{Customer: 281, SessionEpoch: 1, Currency: "CNY", Minor: 300_00, UtcOffsetS: int32(summer)})
+			apply(b.minuteAt(winter))
+			apply(lockOf(71, true))
+			apply(lockOf(71, false))
+			pay(1)
+			b.now += 20 * minute
+			pay(2)
+		})
+	}
+	m := replayed(t, fixture)
+	if c, _ := m.CustomerByID(281); len(c.DailyLimits) != 1 || c.DailyLimits[0].Offset != winter {
+		t.Errorf("the recorded limits are %+v", c.DailyLimits)
+	}
+	if !m.stopsClick(71, &command.Authorise{ClickedMs: int64(m.Now() - hour)}) {
+		t.Error("a click from before the recorded unlock counts")
+	}
+}
+
 const fixtureLocks = "testdata/journal-v19-locks"
 
 // As with TestRecordedJournalsReplay: if this fails, do not record again.

@@ -45,6 +45,7 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 		}
 		withdrawn = len(p.Fingerprints) == 0 && (old.withdrawn || len(old.Fingerprints) > 0 && m.version >= VersionSecurity)
 		if old.withdrawn && !withdrawn {
+			m.noteUnlock(p.ID)
 			m.audit(Act{Verb: VerbLockOutEnded, Detail: fmt.Sprintf("partner %d, by an import", p.ID)})
 		}
 	}

@@ -256,6 +256,38 @@ func TestPartnerLockedOut_QueuedCustomerIsNotAskedToConfirmAgain(t *testing.T) {
 	})
 }
 
+func TestPartnerLockedOut_QueuedCustomerMustConfirmAgainAfterTheUnlock(t *testing.T) {
+	f := func(looksMeanwhile bool) {
+		t.Helper()
+		withQueue(t, func(t *testing.T, h *queue, v *browser) {
+			id, _, p, code := h.queues(v)
+			h.lockPartner(true)
+			if looksMeanwhile {
+				v.refreshed(p).want(t, 403, h.says("merchant-out-title"))
+			}
+			h.lockPartner(false)
+			h.freeSeat()
+			h.wantState(id, journal.StateReceived)
+			v.refreshed(p).want(t, 200, h.says("again-title"))
+			v.follow(v.submit(code, "code", "code", h.code(1))).want(t, 200, h.says("settled-title"))
+		})
+	}
+	f(false)
+	f(true)
+}
+
+func TestPartnerLockedOut_ConfirmationAfterTheUnlockTakesThePlaceOfTheVoidOne(t *testing.T) {
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
+		_, _, _, code := h.queues(v)
+		h.lockPartner(true)
+		h.lockPartner(false)
+		p := v.follow(v.submit(code, "code", "code", h.code(1)))
+		p.want(t, 200, h.says("queued-title"))
+		h.freeSeat()
+		v.refreshed(p).want(t, 200, h.says("settled-title"))
+	})
+}
+
 func TestQueue_OnlyTheBrowserThatGaveTheFactorIsRemembered(t *testing.T) {
 	withQueue(t, func(t *testing.T, h *queue, v *browser) {
 		thief := h.browser()
