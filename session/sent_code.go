@@ -29,6 +29,10 @@ const (
 	codeTimeStep = 10 * time.Second
 )
 
+// resendLeftMin is how long a code must still be valid to be sent again. A message takes time to arrive and to be typed, and it may
+// be the last one that the limits allow.
+const resendLeftMin = 2 * time.Minute
+
 // SentCode is a one-time code that is sent to a customer for one consent or change. It is also sealed together with that, for
 // nodes whose journal does not show it yet.
 type SentCode struct {
@@ -196,7 +200,7 @@ type CodeMessage struct {
 }
 
 // RequestCode commits that a code is being sent for a consent or change that was opened from its token: the same code as before
-// while that is valid, and otherwise a new one. It puts the code into the bond, which the caller seals again.
+// while that is valid for two more minutes, and otherwise a new one. It puts the code into the bond, which the caller seals again.
 //
 // Errors: ErrNoPhone, ErrTooSoon (CodeState says for how long), ErrLocked, ErrEnded, ErrReplaced, ErrUnavailable, ErrNoKey.
 func (s *Store) RequestCode(session *Session, what Confirmable, deadline time.Time) (CodeMessage, error) {
@@ -219,7 +223,8 @@ func (s *Store) requestCode(have *Factors, t codeTarget, commit func(code *SentC
 	}
 	state := s.codeState(have, t)
 	code := state.Code
-	again := state.Valid && code.Number == state.record.Number
+	left := code.Expires().Time().Sub(s.clock())
+	again := state.Valid && code.Number == state.record.Number && left >= resendLeftMin
 	if !again {
 		if code, err = s.newCode(&t, have.phone); err != nil {
 			return m, err

@@ -122,6 +122,11 @@ func (q *request) returnsToEndedCode(a *challenge, sent *session.CodeState) bool
 	return ended && a.consent != nil && a.method == byMessage && string(q.QueryArgs().Peek("why")) != "code-spent"
 }
 
+func (q *request) failedWithEndedCode() bool {
+	why := string(q.QueryArgs().Peek("why"))
+	return why == "code-old" || why == "code-spent" || why == "reset-factor-old"
+}
+
 // offerOtherAccount adds a link to the choice of accounts, to which Back does not lead while a code is valid.
 func (c *Pages) offerOtherAccount(q *request, view *web.Code, sent *session.CodeState) {
 	if sent.Valid && !sent.Exhausted && len(q.payable(q.session.Profile)) > 1 {
@@ -148,6 +153,9 @@ func (c *Pages) addCodeState(q *request, view *web.Code, sent *session.CodeState
 	case sent.Exhausted:
 		view.Limit = c.text(q, "message-exhausted")
 		view.Exhausted = true
+		if q.failedWithEndedCode() { // the usual alerts say to ask for another
+			view.Alert = c.text(q, "alert-code-ended")
+		}
 	case wait > time.Minute:
 		view.Limit = c.text(q, "message-hourly", "Time", c.at(q, sent.Next, "15:04:05 MST"), "Minutes", minutes(wait))
 	case wait > 0:

@@ -138,15 +138,69 @@ func TestSentCode_HasItsFieldOnEveryWayBack(t *testing.T) {
 func TestSentCode_LivesNoLongerIfItIsSentAgain(t *testing.T) {
 	forEachKindOfCode(t, func(t *testing.T, h *fixture, v *browser, k codeKind) {
 		first := v.follow(v.submit(k.begin(), k.send))
-		v.stays(4 * time.Minute)
+		v.stays(3 * time.Minute)
 		p := v.follow(v.submit(first, k.send))
 		_, old := h.phone.last(t)
-		v.stays(time.Minute)
+		v.stays(2 * time.Minute)
 		p = v.follow(v.submit(p, k.enter, "code", old))
 		p.wantNot(t, k.done, codeField)
 		v.submit(p, k.send)
 		_, code := h.phone.last(t)
 		v.follow(v.submit(first, k.enter, "code", code)).want(t, 200, k.done) // in a tab that asked for the old one
+	})
+}
+
+// asksThrice asks for the third message 4:40 after the first, and returns the next page and the first code.
+func (v *browser) asksThrice(t *testing.T, k codeKind) (page, string) {
+	t.Helper()
+	p := v.follow(v.submit(k.begin(), k.send))
+	_, first := v.h.phone.last(t)
+	for _, wait := range []time.Duration{time.Minute, 220 * time.Second} {
+		v.stays(wait)
+		p = v.follow(v.submit(p, k.send))
+	}
+	return p, first
+}
+
+func TestSentCode_IsReplacedIfItIsAskedForWithUnderTwoMinutesLeft(t *testing.T) {
+	forEachKindOfCode(t, func(t *testing.T, h *fixture, v *browser, k codeKind) {
+		p, first := v.asksThrice(t, k)
+		_, last := h.phone.last(t)
+		v.follow(v.submit(p, k.enter, "code", first)).wantNot(t, k.done)
+		v.stays(4 * time.Minute)
+		v.submit(p, k.send) // it is refused, and must not end the code
+		h.wantMessages(t, journal.CodesForOne)
+		v.follow(v.submit(p, k.enter, "code", last)).want(t, 200, k.done)
+	})
+}
+
+func TestSentCode_ThatWasTheLastIsNotFollowedByAdviceToAskAgain(t *testing.T) {
+	forEachKindOfCode(t, func(t *testing.T, h *fixture, v *browser, k codeKind) {
+		p := k.begin()
+		for range journal.CodesForOne {
+			p = v.follow(v.submit(p, k.send))
+			v.stays(time.Minute)
+		}
+		_, code := h.phone.last(t)
+		v.stays(2 * time.Minute)
+		v.follow(v.submit(p, k.enter, "code", code)).want(t, 200, h.says("alert-code-ended"), h.says("message-exhausted"))
+	})
+}
+
+func TestSentCode_GivesNoMoreGuessesIfItIsReplaced(t *testing.T) {
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		id, link := h.pay()
+		p, code := v.sendsCode(t, v.signIn(link, "anna"))
+		for i := range journal.LockAfter {
+			if i == journal.LockAfter-1 {
+				v.stays(4 * time.Minute)
+				p = v.follow(v.submit(p, "message"))
+				_, code = h.phone.last(t)
+			}
+			v.submit(p, "code", "code", string(code[0]^1)+code[1:])
+		}
+		v.follow(v.submit(p, "code", "code", code)).want(t, 403, h.says("locked-title"))
+		h.wantState(id, journal.StateReceived)
 	})
 }
 

@@ -30,6 +30,7 @@ var limitSources = map[string]string{
 	"a session in all":                                                "session AbsoluteLimit",
 	"length of a new password":                                        "session PasswordMin PasswordMax",
 	"validity of a code by message":                                   "cluster/journal CodeFor",
+	"time that a code must have left to be sent again":                "session resendLeftMin",
 	"messages with a code":                                            "cluster/journal CodesForOne CodeEvery CodesPerHour",
 	"validity of a reset code":                                        "cluster/journal ResetCodeFor",
 	"time without a change of factors before support's reset code":    "cluster/journal FactorAgeMin",
