@@ -1,9 +1,11 @@
 package session
 
 import (
+	"bytes"
 	"crypto/cipher"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"time"
 
@@ -36,47 +38,100 @@ func (s *Store) FreezeByPasskey(a *Assertion, deadline time.Time) (Frozen, error
 
 // FreezeByPassword checks the password exactly as SignIn does, and has its errors except ErrBlocked.
 func (s *Store) FreezeByPassword(from Client, username, password string, deadline time.Time) (Frozen, error) {
-	names, passwords := usernameForms(username), passwordForms(password)
-	if names == nil || passwords == nil {
-		return s.metrics.frozen(Frozen{}, ErrMalformed)
-	}
-	a, _, _, err := s.tryPassword(&from, names, passwords, deadline)
-	if err != nil {
-		return s.metrics.frozen(Frozen{}, err)
-	}
-	s.byName.forget(a.username)
-	c := &command.Freeze{Customer: uint64(a.customer), Checked: a.checked[:], KnownDevice: a.known}
-	return s.metrics.frozen(s.freeze(commandID(), c, withGrace(deadline)))
+	return s.FreezeByPasswordOrCode(from, username, password, "", deadline)
 }
 
 // FreezeByCode takes an authenticator's code, and has the errors of FreezeByPassword. The attempt counts as one at the
 // password. In the lane of second factors, a stranger's guesses would stop the customer's payments and end the session.
 func (s *Store) FreezeByCode(from Client, username, code string, deadline time.Time) (Frozen, error) {
-	return s.metrics.frozen(s.freezeByCode(&from, username, code, deadline))
+	return s.FreezeByPasswordOrCode(from, username, "", code, deadline)
 }
 
-func (s *Store) freezeByCode(from *Client, username, code string, deadline time.Time) (Frozen, error) {
-	names := usernameForms(username)
-	code, ok := normalCode(code)
-	if names == nil || !ok {
+// FreezeByPasswordOrCode is FreezeByPassword and FreezeByCode in one, because a password manager may fill in both. Either
+// freezes if it is right. Each counts as an attempt, unless it is empty or malformed.
+func (s *Store) FreezeByPasswordOrCode(from Client, username, password, code string, deadline time.Time) (Frozen, error) {
+	return s.metrics.frozen(s.freezeByName(&from, usernameForms(username), passwordForms(password), code, deadline))
+}
+
+func (s *Store) freezeByName(from *Client, names, passwords forms, code string, deadline time.Time) (Frozen, error) {
+	code, hasCode := normalCode(code)
+	hasProof := hasCode || passwords != nil
+	if names == nil || !hasProof {
 		return Frozen{}, ErrMalformed
 	}
-	came := s.wall() // the code must not age in the queue
-	a, place, err := s.claim(from, names, deadline)
+	came := journal.MillisOf(s.clock())
+	codeTime := s.wall() // the code must not age in the queue
+	byPassword, place, err := s.claim(from, names, deadline)
 	if err != nil {
 		return Frozen{}, err
 	}
 	defer place.release()
-	if err := s.count(&a, deadline); err != nil {
+
+	// Rule 9: both attempts are committed before either is checked. The last one before a lock goes to the code, because a
+	// browser fills in the password unasked.
+	byCode := byPassword
+	if hasCode {
+		if err := s.count(&byCode, deadline); err != nil {
+			return Frozen{}, err
+		}
+	}
+	if passwords == nil {
+		return s.freezeByCode(&byCode, code, codeTime, deadline)
+	}
+	if err := s.count(&byPassword, deadline); err != nil {
 		return Frozen{}, err
 	}
-	seed, missing := s.seed(a.customer, a.totp)
-	step, right := matchCode(seed, code, came) // without a seed too, so that it takes as long
-	if missing != nil || !right || !a.open {
-		return Frozen{}, s.refuse(&a, nil)
+
+	// The password is checked first, because only a right password clears the attempts.
+	var frozen Frozen
+	if _, _, err = s.checkPassword(&byPassword, place, passwords, came, deadline); err == nil {
+		frozen, err = s.freezeByPassword(&byPassword, deadline)
 	}
-	checked := sha256.Sum256(a.totp)
-	return s.freeze(commandID(), &command.Freeze{Customer: uint64(a.customer), Checked: checked[:], TotpStep: step}, withGrace(deadline))
+	refused := errors.Is(err, ErrWrong) || errors.Is(err, ErrLocked)
+	if !refused || !hasCode {
+		return frozen, err
+	}
+	frozen, codeErr := s.freezeByCode(&byCode, code, codeTime, deadline)
+	if errors.Is(codeErr, ErrWrong) {
+		return Frozen{}, err // the later attempt may have met a lock
+	}
+	return frozen, codeErr
+}
+
+// freezeByPassword commits the freeze after a right password.
+func (s *Store) freezeByPassword(a *attempt, deadline time.Time) (Frozen, error) {
+	s.byName.forget(a.username)
+	commit := func() (Frozen, error) {
+		return s.freeze(commandID(), &command.Freeze{Customer: uint64(a.customer), Checked: a.checked[:], KnownDevice: a.known}, withGrace(deadline))
+	}
+	frozen, err := commit()
+	if errors.Is(err, ErrWrong) && s.followReseal(a) {
+		return commit()
+	}
+	return frozen, err
+}
+
+// freezeByCode checks the code of a committed attempt, as of the given time, and commits the freeze.
+func (s *Store) freezeByCode(a *attempt, code string, at, deadline time.Time) (Frozen, error) {
+	seed, missing := s.seed(a.customer, a.totp)
+	step, right := matchCode(seed, code, at) // without a seed too, so that it takes as long
+	if missing != nil || !right || !a.open {
+		return Frozen{}, s.refuse(a, nil)
+	}
+	commit := func(sealed []byte) (Frozen, error) {
+		checked := sha256.Sum256(sealed)
+		return s.freeze(commandID(), &command.Freeze{Customer: uint64(a.customer), Checked: checked[:], TotpStep: step}, withGrace(deadline))
+	}
+	frozen, err := commit(a.totp)
+	if !errors.Is(err, ErrWrong) {
+		return frozen, err
+	}
+	sealed := s.currentCustomer(a.customer).TOTPSealed
+	present, _ := s.seed(a.customer, sealed)
+	if resealed := bytes.Equal(present, seed) && !bytes.Equal(sealed, a.totp); resealed {
+		return commit(sealed)
+	}
+	return Frozen{}, err
 }
 
 func (s *Store) freeze(id []byte, c *command.Freeze, deadline time.Time) (Frozen, error) {

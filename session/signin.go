@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
@@ -126,6 +127,12 @@ func (s *Store) tryPassword(from *Client, names, passwords forms, deadline time.
 	if err := s.count(&a, deadline); err != nil {
 		return a, "", "", err
 	}
+	password, successor, err = s.checkPassword(&a, place, passwords, came, deadline)
+	return a, password, successor, err
+}
+
+// checkPassword is tryPassword once the attempt is committed. It releases the place. came is when the request arrived.
+func (s *Store) checkPassword(a *attempt, place *reservation, passwords forms, came journal.Millis, deadline time.Time) (password, successor string, err error) {
 	against := a.against
 	if a.open = a.open && a.broken == nil; !a.open {
 		// Whatever the reason, the same work is done. No password matches the dummy.
@@ -145,11 +152,31 @@ func (s *Store) tryPassword(from *Client, names, passwords forms, deadline time.
 		if a.open {
 			s.reportFailure(a.customer, command.Factor_FACTOR_PASSWORD, a.known)
 		}
-		err := s.refuse(&a, a.broken)
+		err := s.refuse(a, a.broken)
 		time.Sleep(min(time.Duration(len(passwords))*s.padding.each()-time.Since(began), time.Until(withGrace(deadline))))
-		return a, "", "", err
+		return "", "", err
 	}
-	return a, password, successor, nil
+	return password, successor, nil
+}
+
+// followReseal reports whether the password that an attempt has found right is still the customer's, although the journal has
+// refused it. A change of the key-encryption key seals it anew. The attempt then names the present record.
+func (s *Store) followReseal(a *attempt) bool {
+	record := s.currentCustomer(a.customer)
+	present, err := s.hashOf(&record)
+	same := bytes.Equal(present.Digest, a.against.Digest) || bytes.Equal(present.Salt, a.against.successorSalt())
+	if err != nil || !same {
+		return false
+	}
+	a.checked = sha256.Sum256(record.PasswordSealed)
+	return true
+}
+
+// currentCustomer returns a record as the leader has it, or an empty one, whose secrets match nothing.
+func (s *Store) currentCustomer(id journal.CustomerID) journal.Customer {
+	s.directory.CatchUp(catchUpMax)
+	record, _ := s.customer(id)
+	return record
 }
 
 // claim takes a place in the pool for somebody who gives a user name, looks the name up, and waits for the place's turn. A
@@ -337,6 +364,9 @@ func lockedUntil(access *journal.Access, lane int) error {
 // begin commits the session after a correct password, and seals its cookie.
 func (s *Store) begin(a attempt, listed bool, deadline time.Time) (SignedIn, error) {
 	result, err := s.submit(signIn(&a), withGrace(deadline))
+	if result.Verdict == journal.NotAllowed && s.followReseal(&a) {
+		result, err = s.submit(signIn(&a), withGrace(deadline))
+	}
 	if err != nil {
 		return SignedIn{}, err
 	}

@@ -71,10 +71,7 @@ func (c *Pages) freezeByFactor(q *request, deadline time.Time) (session.Frozen, 
 	if err := c.admitUrgent(q); err != nil {
 		return session.Frozen{}, err
 	}
-	if code := trimmed(q.RequestCtx, "code"); code != "" { // before the password, which a browser may have filled in
-		return c.Sessions.FreezeByCode(c.client(q), q.field("username"), code, deadline)
-	}
-	return c.Sessions.FreezeByPassword(c.client(q), q.field("username"), q.field("password"), deadline)
+	return c.Sessions.FreezeByPasswordOrCode(c.client(q), q.field("username"), q.field("password"), trimmed(q.RequestCtx, "code"), deadline)
 }
 
 func (c *Pages) frozenCookie() string { return c.sessionCookie + "-frozen" }

@@ -1,6 +1,7 @@
 package customer
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"net/url"
@@ -231,6 +232,107 @@ func TestFreeze_TakesAnyOneFactor_AndSendsNoCode(t *testing.T) {
 	})
 	f("passkey", func(_ *fixture, o owner) page { return o.touches(o.get("/freeze")) })
 	f("session", func(_ *fixture, o owner) page { o.enters("anna", password); return o.freezes() })
+}
+
+func (h *fixture) passwordFailures() uint8 {
+	a, _, _ := h.bank.Access(anna)
+	return a.Lanes[journal.LaneUnknownDevice].Failures
+}
+
+func TestFreeze_TakesARightProofBesideAWrongOne_AndCountsEach(t *testing.T) {
+	f := func(given string, code func(*fixture) string, key string, failures uint8) {
+		t.Helper()
+		withBank(t, func(t *testing.T, h *fixture, v *browser) {
+			v.freezes("username", "anna", "password", given, "code", code(h)).want(t, 200, h.says(key))
+			if h.frozen() != (key == "frozen-title") || h.passwordFailures() != failures {
+				t.Errorf("frozen is %v after %d failures, want %d", h.frozen(), h.passwordFailures(), failures)
+			}
+		})
+	}
+	right := func(h *fixture) string { return h.code(0) }
+	stale := func(h *fixture) string { return h.code(-5) }
+	short := func(*fixture) string { return "123" }
+	used := func(h *fixture) string {
+		v := h.browser()
+		_, link := h.pay()
+		v.submit(v.toCode(link), "code", "code", h.code(0))
+		return h.code(0)
+	}
+	f(password, stale, "frozen-title", 0)
+	f(password, used, "frozen-title", 0)
+	f(password, short, "frozen-title", 0)
+	f(password, right, "frozen-title", 0)
+	f("a guess", right, "frozen-title", 2)
+	f("a guess", stale, "alert-freeze-wrong", 2)
+	f("a guess", used, "alert-freeze-wrong", 2)
+	f("a guess", short, "alert-freeze-wrong", 1)
+	f("", short, "alert-freeze-malformed", 0)
+}
+
+func TestRule9_TwoProofsInOneFormGiveNoMoreGuesses(t *testing.T) {
+	f := func(given string, rightCode bool, key string) {
+		t.Helper()
+		withBank(t, func(t *testing.T, h *fixture, v *browser) {
+			for range journal.LockAfter / 2 {
+				v.freezes("username", "anna", "password", "a guess", "code", h.wrongCode()).want(t, 200, h.says("alert-freeze-wrong"))
+			}
+			code := h.wrongCode()
+			if rightCode {
+				code = h.code(0)
+			}
+			v.freezes("username", "anna", "password", given, "code", code).want(t, 200, h.says(key))
+		})
+	}
+	f("a guess", true, "frozen-title")        // the fifth attempt
+	f(password, false, "alert-freeze-locked") // the sixth
+}
+
+// sealsAnew replaces anna's sealed password or seed just before the next freeze or sign-in is committed. With nil, the secret
+// stays the same, as when the key-encryption key changes.
+func (h *fixture) sealsAnew(secret command.Secret, plain []byte) {
+	c, _, _ := h.bank.CustomerByID(anna)
+	purpose, sealed := session.PasswordPurpose(anna), c.PasswordSealed
+	if secret == command.Secret_SECRET_TOTP {
+		purpose = session.TOTPPurpose(anna)
+		sealed = c.TOTPSealed
+	}
+	if plain == nil {
+		plain, _ = h.kek.Open(purpose, sealed)
+	}
+	replaces := sha256.Sum256(sealed)
+	reseal := &command.Reseal{Secret: secret, Id: anna, Replaces: replaces[:], Sealed: h.kek.Seal(purpose, plain)}
+	h.bank.before = func(cmd *journal.Command) error {
+		if cmd.GetFreeze() != nil || cmd.GetSignIn() != nil {
+			h.bank.before = nil
+			h.bank.Must(&journal.Command{Body: &command.Command_Reseal{Reseal: reseal}})
+		}
+		return nil
+	}
+}
+
+func TestRightProof_CountsWhileTheKeyChanges_ButNotOnceItIsReplaced(t *testing.T) {
+	f := func(secret command.Secret, plain []byte, give func(*fixture, *browser) page, key string) {
+		t.Helper()
+		withBank(t, func(t *testing.T, h *fixture, v *browser) {
+			h.sealsAnew(secret, plain)
+			if give(h, v).want(t, 200, h.says(key)); h.frozen() != (key == "frozen-title") {
+				t.Errorf("%s: frozen is %v", key, h.frozen())
+			}
+		})
+	}
+	byPassword := func(_ *fixture, v *browser) page { return v.freezes("username", "anna", "password", password) }
+	byCode := func(h *fixture, v *browser) page { return v.freezes("username", "anna", "code", h.code(0)) }
+	signIn := func(_ *fixture, v *browser) page { return v.enters("anna", password) }
+	another, err := session.HashPassword(newPassword, session.Cheap)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f(command.Secret_SECRET_PASSWORD, nil, byPassword, "frozen-title")
+	f(command.Secret_SECRET_TOTP, nil, byCode, "frozen-title")
+	f(command.Secret_SECRET_PASSWORD, nil, signIn, "payments-title")
+	f(command.Secret_SECRET_PASSWORD, []byte(another), byPassword, "alert-freeze-wrong")
+	f(command.Secret_SECRET_TOTP, []byte("another twenty bytes"), byCode, "alert-freeze-wrong")
+	f(command.Secret_SECRET_PASSWORD, []byte(another), signIn, "alert-wrong")
 }
 
 func TestFreeze_ADoubleClickSaysThatItIsFrozen_AndALaterCopyDoesNothing(t *testing.T) {
