@@ -64,7 +64,7 @@ var acts = []act{
 	{"reset", "code code code earlier-code passkey", credentials | protections, 4, (*sequence).resetPassword},
 	{"forgot", "phone authenticator no-factor wrong-factor", credentials | protections, 1, (*sequence).resetWithSupportCode},
 	{"add-passkey", "", credentials | records | protections, 2, (*sequence).addPasskey},
-	{"freeze", "password session", protections, 2, (*sequence).freeze},
+	{"freeze", "password session stale-code wrong-proofs", protections, 2, (*sequence).freeze},
 	{"guess", "passwords codes", protections, 2, (*sequence).guess},
 	{"link", "", anyTopic, 1, (*sequence).link},
 	{"order", "new again", partners, 2, (*sequence).order},
@@ -80,6 +80,7 @@ var acts = []act{
 
 	// Only drawOutage draws these.
 	{"cancel", "customer partner", 0, 0, (*sequence).cancel},
+	{"lock-and-unlock", "", 0, 0, (*sequence).lockAndUnlock},
 	{"come-back", "look confirm", 0, 0, (*sequence).comeBack},
 
 	// Only drawCodes draws these.

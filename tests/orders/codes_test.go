@@ -16,6 +16,7 @@ import (
 // From docs/reference/limits.md.
 const (
 	codeLifetime       = 5 * time.Minute
+	resendLeftMin      = 2 * time.Minute
 	messagesApart      = 30 * time.Second
 	messagesPerPayment = 3
 	messagesPerHour    = 10
@@ -27,6 +28,7 @@ const tolerance = time.Second
 // waitActs befall all sequences of a bank. Two long waits outlast a code, but not one whose life began anew between them.
 var waitActs = map[string]func(*bank){
 	"wait:resend": func(b *bank) { b.waitSignedIn(messagesApart + 2*tolerance) },
+	"wait:late":   func(b *bank) { b.waitSignedIn(codeLifetime - resendLeftMin/2) },
 	"wait:long":   func(b *bank) { b.waitSignedIn(codeLifetime / 2) },
 }
 
@@ -50,7 +52,7 @@ func drawCodes(seed int) []string {
 	)
 	number := seed / sequencesPerBank
 	restore := []string{"restore:backup", "restore:until", "restore:archive"}[number%3] + " reconcile:whole"
-	shared := [][]string{{"wait:long", "wait:long"}, {"wait:resend restart"}, {"wait:resend crash"}, {restore}}
+	shared := [][]string{{"wait:long", "wait:long"}, {"wait:late"}, {"wait:resend restart"}, {"wait:resend crash"}, {restore}}
 	// Without an authenticator, the button under the accounts sends the code.
 	steps := []string{"file:account", oneOf("file:no-authenticator file:unchanged"), "ask-code:new"}
 	for _, i := range rand.New(rand.NewPCG(uint64(number), 4)).Perm(len(shared)) {
@@ -277,13 +279,19 @@ func (s *sequence) checkLimits(asked time.Time, sent bool) {
 func (s *sequence) noteMessage(c *textedCode) {
 	t := s.tab
 	last := t.code(0)
+	var left time.Duration // of the last code
+	if last != nil {
+		left = codeLifetime - c.sent.Sub(last.sent)
+	}
 	if last == nil || last.digits != c.digits {
-		if last.isValid(c.binding) {
+		if last.isValid(c.binding) && left > resendLeftMin+tolerance {
 			s.report(&violation{ruleCodeWorks, "resend", "asking again replaces a valid code"})
 		}
 		t.codes = append(t.codes, c)
 	} else if why := last.whyInvalid(c.binding); why != "" {
 		s.report(&violation{ruleCodeBound, "resend", "a code is sent again although it " + why})
+	} else if left < resendLeftMin-tolerance {
+		s.report(&violation{ruleCodeWorks, "late resend", fmt.Sprintf("a code is sent again with only %v left", left)})
 	}
 	if !t.browser.awaitsMessage() || t.browser.account() != c.account {
 		s.report(&violation{ruleCodeWorks, "first field", "the page after a message has no field for the chosen account"})

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/bench/flow"
 	"netbank/session/passkeytest"
 )
 
@@ -109,9 +110,18 @@ func (s *sequence) addPasskey(string) bool {
 
 func (s *sequence) freeze(way string) bool {
 	b := s.newBrowser()
-	if way == "password" {
+	switch way {
+	case "password":
 		b.post("/freeze", "username", s.username(), "password", s.values[s.current[password]])
-	} else {
+	case "stale-code":
+		s.freezeWithStaleCode(b)
+	case "wrong-proofs":
+		b.post("/freeze", "username", s.username(), "password", "not-the-password", "code", s.staleCode())
+		if b.at("frozen") {
+			s.report(&violation{ruleFreeze, "wrong", "a wrong password and a stale code freeze the account"})
+		}
+		s.signIn(s.current[password]) // the oracle does not count failures, so they must not add up to a lock
+	default:
 		b = s.resume()
 		b.open("/freeze")
 		b.submit(b.form("freeze"))
@@ -120,6 +130,22 @@ func (s *sequence) freeze(way string) bool {
 		s.addBlock(frozen)
 	}
 	return b.at("frozen")
+}
+
+// freezeWithStaleCode fills in both fields, as a password manager does. A sign-in shows whether the password is right.
+func (s *sequence) freezeWithStaleCode(b *browser) {
+	_, right := s.signIn(s.current[password])
+	b.post("/freeze", "username", s.username(), "password", s.values[s.current[password]], "code", s.staleCode())
+	if right && !b.at("frozen") {
+		s.report(&violation{ruleFreeze, "right", "the right password does not freeze the account beside a stale code"})
+	}
+}
+
+func (s *sequence) staleCode() string {
+	codes, err := flow.NewAuthenticator(s.values[right{authenticator, 1}])
+	s.must(err)
+	code, _, _ := codes.Next(time.Now().Add(-time.Hour))
+	return code
 }
 
 // guess gives wrong passwords or codes until the bank says that it has locked them.

@@ -24,6 +24,7 @@ const (
 	ruleCodeBound  = "a code pays only what it was sent for, and only while it is valid"
 	ruleCodeWorks  = "a code that was sent can be entered"
 	ruleMessages   = "a code is sent if and only if the limits allow it"
+	ruleFreeze     = "an account is frozen if and only if one proof is right"
 )
 
 // right is something that a sign-in or a payment relies on, such as password 2, account 1 or tier 0.

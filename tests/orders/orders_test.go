@@ -129,6 +129,9 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 		"ask-code:new enter-code:foreign enter-code:newest switch-tab enter-code:foreign reopen:confirm enter-code:newest",
 		strings.Repeat("ask-code:new enter-code:newest ", messagesPerHour+1),
 	)
+	f("file:no-authenticator ask-code:new wait:resend ask-code:again wait:late", "ask-code:again wait:resend enter-code:earlier enter-code:newest")
+	f("link", "freeze:wrong-proofs debit:new freeze:stale-code")
+	f("link outage:begin lock-and-unlock outage:end come-back:look", "come-back:confirm")
 	f("link reset-code forgot:no-factor restart", "forgot:phone")
 	f("link drill old-disk restore:backup old-disk reconcile:whole", "debit:again", "try-forbidden pay:phone")
 	f("link restore:backup reconcile:whole reconcile:truncated reconcile:whole", "debit:again")

@@ -36,7 +36,7 @@ type queuedOrder struct {
 // drawOutage returns the steps of an outage. Its acts take little time, so that confirmations are still waiting at the end.
 func drawOutage(random *rand.Rand, number int) []string {
 	quick := strings.Fields("cancel:customer cancel:partner block:phone-lost unblock:newest freeze:session " +
-		"lock-partner:contract unlock-partner:newest file:unchanged order:new")
+		"lock-partner:contract unlock-partner:newest lock-and-unlock file:unchanged order:new")
 	steps := []string{"outage:begin", quick[random.IntN(len(quick))], quick[random.IntN(len(quick))]}
 	others := [][]string{nil, {"outage:expiry"}, nil, {"outage:new-leader"}}
 	steps = append(steps, others[number%len(others)]...)
@@ -64,7 +64,7 @@ func (s *sequence) reachSecondFactor() {
 		o.expires = time.Now().Add(outageLifetime)
 	}
 	if b, ok := s.signIn(s.current[password]); ok && s.create(&o, s.certificate(), firstURI) && b.follow(o.link) {
-		s.queued = queuedOrder{o, b, []right{customerAccess, partnerAccess, s.newest(session), s.add(openPayment, o.id)}}
+		s.queued = queuedOrder{o, b, []right{customerAccess, partnerAccess, s.newest(session), s.add(openPayment, o.id), s.add(confirmation, "")}}
 	}
 }
 
@@ -81,6 +81,10 @@ func (s *sequence) cancel(who string) (cancelled bool) {
 		s.revoke(s.newest(openPayment))
 	}
 	return cancelled
+}
+
+func (s *sequence) lockAndUnlock(string) bool {
+	return s.lockPartner("error") && s.unlockPartner("newest")
 }
 
 func (b *bank) outlastPayments() {

@@ -48,6 +48,7 @@ func (s *sequence) lockPartner(reason string) bool {
 	if ok {
 		s.protect(&s.partnerFile.record, &s.locks, reason, partnerAccess)
 		s.distrust(certificate)
+		s.revokeAll(confirmation)
 	}
 	return ok
 }

@@ -27,6 +27,7 @@ const (
 	supportCode   kind = "support's reset code"
 	mandate       kind = "mandate"
 	openPayment   kind = "open payment"
+	confirmation  kind = "waiting confirmation"
 	account       kind = "account"
 	certificate   kind = "certificate"
 	redirectURI   kind = "redirect URI"
