@@ -198,8 +198,8 @@ func TestNewRecords_ADryRunComparesRequestsWithTheBanksExport(t *testing.T) {
 		b.sends(75, "customers", asked)
 		compare(customerLine(107)+customerLine(102)+asked, "request 1 agrees with this file (records: 3)")
 		compare(customerLine(101)+customerLine(105, "77105", "88105")+customerLine(106, firstPassword, otherPassword),
-			"request 1 differs", "accounts that is asked for id 105\n", "password that is asked for id 106\n", "phone that is asked for id 101\n")
-		compare(customerLine(102), "record that is asked for id 105, 106\n")
+			"request 1 differs", "accounts: not as requested for id 105\n", "password: not as requested for id 106\n", "phone: not as requested for id 101\n")
+		compare(customerLine(102), "record: not as requested for id 105, 106\n")
 		if said := b.by("bob", 0, "partners import --dry-run "+b.File("partners", partnerLine("a", ""))); strings.Contains(said, "request") {
 			t.Errorf("a file of partners is compared with a request for customers:\n%s", said)
 		}

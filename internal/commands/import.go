@@ -220,7 +220,7 @@ func comparisonText(c ops.Comparison) string {
 		for _, id := range d.IDs {
 			ids = append(ids, fmt.Sprint(id))
 		}
-		text += fmt.Sprintf("\n  the file lacks the %s that is asked for id %s", d.Field, strings.Join(withRest(ids, d.Records), ", "))
+		text += fmt.Sprintf("\n  %s: not as requested for id %s", d.Field, strings.Join(withRest(ids, d.Records), ", "))
 	}
 	return text
 }
