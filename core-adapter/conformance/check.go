@@ -48,6 +48,7 @@ type payment struct {
 	purpose  string
 	debits   int64 // that were sent; of a refund, refunds
 	open     bool  // by the core's answers, a debit may stand
+	partial  bool  // the core has approved only a part
 	advised  bool  // a reversal was sent
 	left     int64 // by the balances
 	measured bool  // left includes the last request
@@ -67,7 +68,11 @@ type checker struct {
 	ctx      context.Context      // its end stops the steps, but no request
 	report   Report
 	payments []*payment
-	accounts map[string]*account
+	accounts map[string]*account // those that are debited
+	creditor account             // others may use it, so its balance gives only warnings
+
+	debitLatency time.Duration // of the first debit
+	bookingDelay time.Duration // the longest that a balance took to show a booking
 
 	asks       bool  // the core answers inquiries
 	trusted    bool  // and netbank would end payments by them
@@ -86,19 +91,21 @@ func Run(ctx context.Context, core coreadapter.Connector, cfg Config) *Report {
 	if !c.has(dialect.Inquiry) {
 		c.withoutInquiries(`the dialect has "recovery: reverse"`)
 	} else {
-		c.skip(ReversalDeclined, "netbank asks about such a debit instead")
+		c.report.Finding(ReversalDeclined).Required = c.DeclineAccount != ""
 	}
 	var late, paid *payment
 	steps := []func(){
-		c.signOn, c.echo, c.unknownReference, c.openingBalance,
+		c.signOn, c.echo, c.unknownReference, c.openingBalance, c.openCreditor,
 		func() { late = c.sendEarlyReversal() },
 		func() { paid = c.debit() },
 		func() { c.repeatDebit(paid) },
 		func() { c.inquiry(paid) },
+		func() { c.creditorAmount(paid) },
 		func() { c.reversal(paid) },
 		func() { c.repeatReversal(paid) },
+		func() { c.repeatReversedDebit(paid) },
 		func() { c.lateDebit(late) },
-		c.decline,
+		c.concurrentReversals, c.concurrentRepeats, c.decline,
 	}
 	if refunder, ok := core.(coreadapter.Refunder); ok && refunder.Refunds() {
 		c.refunder = refunder
@@ -109,15 +116,21 @@ func Run(ctx context.Context, core coreadapter.Connector, cfg Config) *Report {
 			break
 		}
 		step()
+		if slices.ContainsFunc(c.payments, (*payment).unexplained) {
+			c.stop(unexplainedMovement)
+		}
 	}
 	c.cleanUp()
 	c.finalBalance()
+	c.finalCreditorBalance()
 	for _, p := range c.payments {
 		c.report.References = append(c.report.References, p.reference())
 	}
 	c.report.conclude(c.stopped)
 	return &c.report
 }
+
+const unexplainedMovement = "the check has stopped, because money has moved that should not have"
 
 func (c *checker) halted() bool {
 	if c.ctx.Err() != nil {
@@ -186,15 +199,43 @@ func (p *payment) takes() int64 {
 // stands reports whether the balances have shown a booking that a reversal should undo.
 func (p *payment) stands() bool { return p.left > 0 || p.IsRefund() && p.left < 0 && p.debits > 0 }
 
-// call makes one request. An interruption does not cut it short: its reversal could overtake it.
-func (c *checker) call(op dialect.Operation, request func(context.Context) coreadapter.Answer) reply {
-	limited := func() (context.Context, context.CancelFunc) {
-		return context.WithTimeout(context.WithoutCancel(c.ctx), c.Limit)
+// unexplained reports whether the balances have shown a booking that the core's answers do not account for.
+func (p *payment) unexplained() bool {
+	if !p.measured || p.left == 0 {
+		return false
 	}
-	ctx, cancel := limited()
+	whole := p.left == p.takes()
+	part := p.partial && p.left > 0 && p.left < p.Minor
+	mayStand := whole || part
+	return !p.open || !mayStand
+}
+
+// request sends one message to the core.
+type request func(context.Context) coreadapter.Answer
+
+// limited returns the context of a request. An interruption does not cut it short: its reversal could overtake it.
+func (c *checker) limited() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(c.ctx), c.Limit)
+}
+
+// exchange makes a request, and changes nothing in the checker, so that two can run at once.
+func (c *checker) exchange(op dialect.Operation, send request) reply {
+	ctx, cancel := c.limited()
 	defer cancel()
-	r := reply{op: op}
+	r := reply{op: op, Answer: send(ctx)}
+	if r.code = r.CoreCode; c.Codec != nil {
+		r.code = r.Code()
+	}
+	r.timedOut = r.Word == coreadapter.InDoubt && r.ResponseCode == "" && ctx.Err() != nil
+	return r
+}
+
+// call makes a request while no other is under way.
+func (c *checker) call(op dialect.Operation, send request) reply {
+	ctx, cancel := c.limited()
+	defer cancel()
 	if c.core.WaitUp(ctx) != nil { // the core may have hung up on the last request
+		r := reply{op: op}
 		r.Word, r.Err = coreadapter.NotSent, fmt.Errorf("%w: %s", coreadapter.ErrNotConnected, c.core.Trouble())
 		c.unanswered++
 		return r
@@ -202,13 +243,8 @@ func (c *checker) call(op dialect.Operation, request func(context.Context) corea
 	if c.Recorder != nil {
 		c.Recorder.Take()
 	}
-	ctx, cancel = limited()
-	defer cancel()
-	r.Answer = request(ctx)
-	if r.code = r.CoreCode; c.Codec != nil {
-		r.code = r.Code()
-	}
-	if r.timedOut = r.Word == coreadapter.InDoubt && r.ResponseCode == "" && ctx.Err() != nil; r.timedOut {
+	r := c.exchange(op, send)
+	if r.timedOut {
 		c.unanswered++
 	}
 	if c.Recorder != nil && !r.understood() && !errors.Is(r.Err, coreadapter.ErrRejected) {
@@ -234,17 +270,29 @@ func answerOf(err error) coreadapter.Answer {
 
 // sendDebit sends a debit or a refund.
 func (c *checker) sendDebit(p *payment) reply {
-	r := c.call(dialect.Debit, func(ctx context.Context) coreadapter.Answer {
+	r := c.call(dialect.Debit, c.debitRequest(p))
+	c.recordDebit(p, r)
+	return r
+}
+
+func (c *checker) debitRequest(p *payment) request {
+	return func(ctx context.Context) coreadapter.Answer {
 		if p.IsRefund() {
 			return c.refunder.Refund(ctx, p.Debit, time.Now().Add(c.Limit))
 		}
 		return c.core.Debit(ctx, p.Debit, time.Now().Add(c.Limit))
-	})
-	if r.Word != coreadapter.NotSent {
-		p.debits, p.measured, c.report.Payee = p.debits+1, false, Payee
-		p.open = p.open || !r.refused()
 	}
-	return r
+}
+
+func (c *checker) recordDebit(p *payment, r reply) {
+	if r.Word == coreadapter.NotSent {
+		return
+	}
+	c.report.Payee = Payee
+	p.debits++
+	p.measured = false
+	p.open = p.open || !r.refused()
+	p.partial = p.partial || r.partial()
 }
 
 func (c *checker) sendInquiry(p *payment) reply {
@@ -252,14 +300,22 @@ func (c *checker) sendInquiry(p *payment) reply {
 }
 
 func (c *checker) sendReversal(p *payment) reply {
-	r := c.call(dialect.Reversal, func(ctx context.Context) coreadapter.Answer { return c.core.Reverse(ctx, p.Debit, p.advised) })
+	r := c.call(dialect.Reversal, c.reversalRequest(p))
+	c.recordReversal(p, r)
+	return r
+}
+
+func (c *checker) reversalRequest(p *payment) request {
+	return func(ctx context.Context) coreadapter.Answer { return c.core.Reverse(ctx, p.Debit, p.advised) }
+}
+
+func (c *checker) recordReversal(p *payment, r reply) {
 	if r.Word != coreadapter.NotSent {
 		p.advised, p.measured = true, false
 	}
 	if c.acknowledged(r) && !r.notFound() {
 		p.open = false
 	}
-	return r
 }
 
 // acknowledged reports whether netbank takes an answer as the end of a reversal. As in package guard, code 21 counts only from
@@ -281,11 +337,15 @@ func (c *checker) readBalance(number string) (minor int64, r reply) {
 // expected, it waits for one up to the limit: cores may acknowledge an advice first and book it afterwards.
 func (c *checker) measure(p *payment, expected bool) (taken int64, ok bool) {
 	a := c.accounts[p.Account]
-	for until := time.Now().Add(c.Limit); a.useless == ""; time.Sleep(pollEvery) {
+	for began := time.Now(); a.useless == ""; time.Sleep(pollEvery) {
+		waited := time.Since(began)
 		minor, r := c.readBalance(p.Account)
 		if r.Err != nil {
 			a.useless = "a later balance request failed: " + c.describe(r)
-		} else if taken = a.balance - minor; taken != 0 || !expected || time.Now().After(until) {
+		} else if taken = a.balance - minor; taken != 0 || !expected || time.Since(began) > c.Limit {
+			if taken != 0 {
+				c.bookingDelay = max(c.bookingDelay, waited)
+			}
 			a.balance, p.left, p.measured = minor, p.left+taken, true
 			return taken, true
 		}
@@ -301,6 +361,7 @@ func (c *checker) unmeasured(promise Promise, p *payment, r reply, want string) 
 
 // cleanUp reverses what may still be booked, the newest first: a debit cannot be reversed before its refunds.
 func (c *checker) cleanUp() {
+	mayCredit := c.reverses || c.report.Finding(Reversal).Verdict == NotTested
 	for _, p := range slices.Backward(c.payments) {
 		// Reversing the debit as well would give the money back twice.
 		if slices.ContainsFunc(c.payments, func(refund *payment) bool { return refund.Original == p.Reference && refund.reference().LeftMinor < 0 }) {
@@ -309,7 +370,7 @@ func (c *checker) cleanUp() {
 		// A debit without an answer may yet be booked, whatever the balance says now.
 		for try := 0; try < CleanUpMax && (p.measured && p.stands() || p.open && (!p.measured || !p.advised)); try++ {
 			r := c.sendReversal(p)
-			if c.measure(p, r.Word == coreadapter.Approved && p.stands() && c.reverses); r.understood() {
+			if c.measure(p, r.Word == coreadapter.Approved && p.stands() && mayCredit); r.understood() {
 				break // the same advice would get the same answer
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,10 +17,11 @@ import (
 )
 
 const (
-	testAccount    = "6222020000000001"
-	blockedAccount = "6222020000000005"
-	opening        = 5_000
-	limit          = 10 * time.Second
+	testAccount     = "6222020000000001"
+	creditorAccount = "6222020000000002"
+	blockedAccount  = "6222020000000005"
+	opening         = 5_000
+	limit           = 10 * time.Second
 )
 
 // fakeCore keeps every promise, unless one of its exported fields is set.
@@ -33,6 +35,7 @@ type fakeCore struct {
 	CreditDelay                                            time.Duration
 	OnDebit                                                func()
 
+	mu       *sync.Mutex // of debits and reversals, which may come at once
 	taken    int64
 	credited time.Time // until then the balance lacks the last credit
 	states   map[string]coreadapter.Answer
@@ -75,6 +78,8 @@ func (f *fakeCore) Balance(ctx context.Context, account, _ string) (int64, error
 }
 
 func (f *fakeCore) Debit(ctx context.Context, d coreadapter.Debit, _ time.Time) coreadapter.Answer {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	if f.OnDebit != nil {
 		f.OnDebit()
 	}
@@ -95,6 +100,9 @@ func (f *fakeCore) Inquire(ctx context.Context, d coreadapter.Debit) coreadapter
 }
 
 func (f *fakeCore) Reverse(ctx context.Context, d coreadapter.Debit, _ bool) coreadapter.Answer {
+	time.Sleep(time.Millisecond) // so that a debit at the same instant comes first
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	switch known, ok := f.states[d.RRN]; {
 	case !ok:
 		if !f.Forgets {
@@ -117,13 +125,16 @@ type testCore interface {
 	reset()
 }
 
-func (f *fakeCore) reset() { f.states = make(map[string]coreadapter.Answer) }
+func (f *fakeCore) reset() {
+	f.mu = new(sync.Mutex)
+	f.states = make(map[string]coreadapter.Answer)
+}
 
 // check runs on a clock of its own. The empty preset stands for a core that speaks JSON.
 func check(t *testing.T, core testCore, preset string, change ...func(*Config, context.CancelFunc)) (r *Report, took time.Duration) {
 	t.Helper()
 	core.reset()
-	cfg := Config{Account: testAccount, CreditorAccount: "2", Currency: "CNY", Minor: 100, Limit: limit, Show: func(minor int64) string { return fmt.Sprint(minor) }}
+	cfg := Config{Account: testAccount, CreditorAccount: creditorAccount, Currency: "CNY", Minor: 100, Limit: limit, Show: func(minor int64) string { return fmt.Sprint(minor) }}
 	if preset != "" {
 		d, err := dialect.Load(preset)
 		if err == nil {
@@ -182,6 +193,7 @@ func TestEachFaultIsNamed(t *testing.T) {
 		f(fakeCore{}, preset, FinalBalance, Holds, "5000", 0)
 		f(fakeCore{CreditDelay: limit / 2}, preset, Reversal, Holds, "credited", 0)
 		f(fakeCore{BooksTwice: true}, preset, RepeatedDebit, Broken, "100 was debited again", 100)
+		f(fakeCore{BooksTwice: true, CreditDelay: limit / 2}, preset, RepeatedDebit, Broken, "100 was debited again", 100)
 		f(fakeCore{CreditsTwice: true}, preset, RepeatedReversal, Broken, "100 was credited again", -100)
 		f(fakeCore{NeverCredits: true}, preset, Reversal, Broken, "acknowledged but not reversed", 100)
 		f(fakeCore{CreditsUnknown: true}, preset, EarlyReversal, Broken, "without any debit", -100)

@@ -32,7 +32,8 @@ func (c *checker) refundSteps() []func() {
 	for i := range findings {
 		findings[i].Verdict, findings[i].Required = NotTested, true
 	}
-	c.report.Findings = slices.Insert(c.report.Findings, len(c.report.Findings)-1, findings...)
+	closing := slices.IndexFunc(c.report.Findings, func(f Finding) bool { return f.Promise == creditorBalance })
+	c.report.Findings = slices.Insert(c.report.Findings, closing, findings...)
 	s := &refundCheck{checker: c}
 	return []func(){s.prepare, s.credit, s.repeat, s.inquire, s.reverse, s.excess, s.afterReversal}
 }

@@ -40,9 +40,10 @@ func (f *refundingCore) Refund(_ context.Context, d coreadapter.Debit, _ time.Ti
 }
 
 func (f *refundingCore) Reverse(ctx context.Context, d coreadapter.Debit, repeat bool) coreadapter.Answer {
-	switch known, ok := f.states[d.RRN]; {
-	case !d.IsRefund():
+	if !d.IsRefund() {
 		return f.fakeCore.Reverse(ctx, d, repeat)
+	}
+	switch known, ok := f.states[d.RRN]; {
 	case !ok && f.ForgetsEarly, ok && f.KeepsRefunds:
 		return *approved
 	case known == *approved || f.UndoesTwice:

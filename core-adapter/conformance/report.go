@@ -37,6 +37,15 @@ const (
 	LateRefund     Promise = "late-refund"
 )
 
+// Further promises, which a program finds in a report by these names.
+const (
+	creditorAmount     Promise = "creditor-amount"
+	creditorBalance    Promise = "creditor-balance"
+	reversedDebit      Promise = "reversed-debit"
+	concurrentReversal Promise = "concurrent-reversal"
+	concurrentRepeat   Promise = "concurrent-repeat"
+)
+
 // untested returns a finding for every promise, in the order of a report.
 func untested() []Finding {
 	all := []Finding{
@@ -48,18 +57,24 @@ func untested() []Finding {
 		{Promise: DebitAmount, Text: "It moves its amount, once"},
 		{Promise: RepeatedDebit, Text: "Its repeat moves nothing"},
 		{Promise: Inquiry, Text: "An inquiry finds the debit"},
+		{Promise: creditorAmount, Text: "The payee gets its amount"},
 		{Promise: Reversal, Text: "A reversal is acknowledged and credited"},
 		{Promise: RepeatedReversal, Text: "Its repeat is acknowledged and credits nothing"},
 		{Promise: InquiryReversed, Text: "An inquiry finds the debit reversed"},
+		{Promise: reversedDebit, Text: "A repeat of the reversed debit moves nothing"},
 		{Promise: EarlyReversal, Text: "A reversal before its debit is acknowledged"},
 		{Promise: LateDebit, Text: "The debit that follows it moves nothing"},
+		{Promise: concurrentReversal, Text: "A reversal during its debit leaves nothing debited"},
+		{Promise: concurrentRepeat, Text: "Two copies of a request at once move the money once"},
 		{Promise: Decline, Text: "A debit that cannot be paid is declined"},
 		{Promise: InquiryDeclined, Text: "An inquiry finds it declined"},
 		{Promise: ReversalDeclined, Text: "Its reversal is acknowledged and credits nothing"},
+		{Promise: creditorBalance, Text: "The payee's balance is as it was"},
 		{Promise: FinalBalance, Text: "The balance is as it was"},
 	}
 	for i := range all {
-		all[i].Verdict, all[i].Required = NotTested, true
+		all[i].Verdict = NotTested
+		all[i].Required = all[i].Promise != creditorAmount && all[i].Promise != creditorBalance
 	}
 	return all
 }
@@ -70,7 +85,7 @@ type Verdict string
 // The verdicts.
 const (
 	Holds     Verdict = "holds"
-	Warning   Verdict = "warning" // not kept to the letter, but netbank copes with this configuration
+	Warning   Verdict = "warning" // not kept to the letter, but netbank copes; or a doubt that the check cannot settle
 	Broken    Verdict = "broken"
 	NotTested Verdict = "not tested"
 )
@@ -164,6 +179,10 @@ func (r *Report) Settings() (all []Setting) {
 // Finding returns the one about a promise.
 func (r *Report) Finding(p Promise) *Finding {
 	return &r.Findings[slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Promise == p })]
+}
+
+func (r *Report) anyBroken() bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Verdict == Broken })
 }
 
 // conclude gives the findings that were never reached their reason, and sets the result.

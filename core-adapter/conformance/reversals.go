@@ -163,6 +163,25 @@ func (c *checker) repeatReversal(p *payment) {
 	}
 }
 
+// repeatReversedDebit sends a debit again after its reversal, as a switch or proxy may.
+func (c *checker) repeatReversedDebit(p *payment) {
+	if c.report.Finding(Debit).Verdict != Holds {
+		return
+	}
+	r := c.sendDebit(p)
+	switch taken, measured := c.measure(p, r.Word == coreadapter.Approved); {
+	case r.Word == coreadapter.NotSent:
+		c.judge(reversedDebit, NotTested, r, c.describe(r), c.explain(r))
+	case !measured:
+		c.unmeasured(reversedDebit, p, r, "one debit and one credit")
+	case taken != 0:
+		c.judge(reversedDebit, Broken, r, c.describe(r)+", and "+c.moved(taken)+" again", operators("remember a reversed reference, and refuse its debit"))
+		c.stop(unexplainedMovement)
+	default:
+		c.judge(reversedDebit, Holds, r, c.describe(r)+", and "+c.moved(0), advice{})
+	}
+}
+
 const mustRemember = "remember the reversal of an unknown reference, and refuse its debit"
 
 // lateDebit sends the debit whose reversal has come first.
@@ -199,7 +218,7 @@ func (c *checker) lateDebit(p *payment) {
 	}
 }
 
-// reversalDeclined does what netbank does when the answer to a declined debit is lost and no inquiry can tell.
+// reversalDeclined does what netbank does when the answer to a declined debit is lost or late, and no inquiry has told.
 func (c *checker) reversalDeclined(p *payment) {
 	r := c.sendReversal(p)
 	switch taken, measured := c.measure(p, false); {
@@ -207,6 +226,9 @@ func (c *checker) reversalDeclined(p *payment) {
 		c.judge(ReversalDeclined, Broken, r, c.describe(r)+", and "+c.moved(taken), operators("credit only what they have debited"))
 	case !measured && c.acknowledged(r) && c.accounts[c.Account].useless != "":
 		c.unmeasured(ReversalDeclined, p, r, "no booking")
+	case !measured && c.acknowledged(r): // a blocked account often gives no balance, which is no fault of the core
+		c.unmeasured(ReversalDeclined, p, r, "no booking")
+		c.report.Finding(ReversalDeclined).Verdict = Warning
 	default:
 		c.judgeRepeatable(ReversalDeclined, p, r, means(r, notFoundMeaning))
 	}

@@ -116,6 +116,7 @@ func (c *checker) openingBalance() {
 func (c *checker) debit() *payment {
 	p := c.newPayment("debit and reversal", c.Account, c.Minor)
 	r := c.sendDebit(p)
+	c.debitLatency = r.Elapsed
 	taken, measured := c.measure(p, r.Word == coreadapter.Approved)
 	said := c.describe(r)
 	if measured && r.Word != coreadapter.Approved {
@@ -142,7 +143,7 @@ func (c *checker) debit() *payment {
 	if taken <= 0 {
 		c.stop("no debit was approved")
 	}
-	for _, promise := range []Promise{DebitAmount, RepeatedDebit} {
+	for _, promise := range []Promise{DebitAmount, RepeatedDebit, reversedDebit} {
 		c.report.Finding(promise).Observed = "no debit was approved"
 	}
 	return p
@@ -270,13 +271,20 @@ func (c *checker) inquiryDeclined(p *payment) {
 	case r.Word == coreadapter.Unknown, r.Word == coreadapter.Inconclusive:
 		c.judge(InquiryDeclined, Warning, r, c.describe(r)+"; if a decline is lost, netbank reverses the payment, and the customer learns no reason", advice{})
 		c.report.Finding(ReversalDeclined).Required = true
-		c.reversalDeclined(p)
 	case !r.understood():
 		c.judge(InquiryDeclined, Broken, r, c.describe(r), c.explain(r, recoverByReversal))
 	case r.Word == coreadapter.InDoubt && means(r, "declined") != nil:
 		c.judge(InquiryDeclined, Broken, r, c.describe(r)+" about a debit that was declined", operators(mustSayUnknown, means(r, "declined")...))
 	default:
 		c.judge(InquiryDeclined, Broken, r, c.describe(r)+" about a debit that was declined", operators(mustSayUnknown, recoverByReversal))
+	}
+	switch {
+	case c.halted():
+	case c.report.Finding(ReversalDeclined).Required:
+		c.reversalDeclined(p)
+	default:
+		c.judge(ReversalDeclined, Warning, reply{}, "not sent, because a faulty core would credit more than the whole balance",
+			advice{remedy: "To test it, name an empty or blocked account with --decline-account."})
 	}
 }
 

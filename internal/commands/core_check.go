@@ -22,8 +22,8 @@ import (
 
 type coreCheck struct {
 	Account         string `help:"The test account that is debited. Nothing else may use it meanwhile. Required." placeholder:"NUMBER"`
-	CreditorAccount string `help:"A second test account, which is paid. Required." placeholder:"NUMBER"`
-	DeclineAccount  string `help:"An empty or blocked account, whose debit the core must decline. Default: more than the balance of --account is debited." placeholder:"NUMBER"`
+	CreditorAccount string `help:"A second test account, which is paid. A wrong balance there is only a warning. Required." placeholder:"NUMBER"`
+	DeclineAccount  string `help:"An empty or blocked account, whose debit the core must decline. That debit is then reversed. Default: more than the balance of --account is debited, and reversed only if no inquiry finds it declined." placeholder:"NUMBER"`
 	Amount          string `help:"Amount of each debit, such as 0.01." default:"1"`
 	Currency        string `help:"Currency of the accounts." default:"CNY"`
 	Yes             bool   `short:"y" help:"Do not ask for confirmation."`
@@ -38,8 +38,9 @@ func (*coreCheck) Help() string {
   netbank core check --account 6222020000000001 --creditor-account 6222020000000002 --core-addr core.test:8583 --core-pin core.pem --core-dialect core.yaml
   netbank core check --account 6222020000000001 --creditor-account 6222020000000002 --core-url https://core.test:8443 --core-ca ca.pem --yes --json
 
-Give the --core… flags of "netbank serve". No node is needed. The check debits the test account, reverses what it has debited, and says for each promise
-whether it holds, and what to set if not. With --core-refunds it checks refunds too.
+Give the --core… flags of "netbank serve". No node is needed. The check sends debits and their reversals in every order and at once, and compares
+the balances of both accounts. It says for each promise whether it holds, and what to set if not. With --core-refunds it checks refunds too.
+It stops at the first movement on the test account that it cannot explain, and reverses what it has debited.
 It exits with 0 only if every promise that netbank relies on holds. See docs/core.md.`
 }
 
@@ -136,17 +137,26 @@ func (c *coreCheck) identity() dialect.Identity {
 func (c *coreCheck) announcement(cfg *conformance.Config) string {
 	ending := func(account string) string { return "…" + account[max(len(account)-4, (len(account)+1)/2):] }
 	declined := fmt.Sprintf("its whole balance plus %s", cfg.Show(cfg.Minor))
+	reversed := "If no inquiry finds that debit declined, it is reversed too"
 	if c.DeclineAccount != "" {
 		declined = fmt.Sprintf("%s from account %s", cfg.Show(cfg.Minor), ending(c.DeclineAccount))
+		reversed = "That debit is reversed too"
+	}
+	debits := "nine"
+	if c.Dialect == nil { // two copies of a debit go at once only over JSON
+		debits = "eleven"
 	}
 	refunds := ""
 	if c.CoreRefunds {
 		refunds = fmt.Sprintf("It then debits %s once more, and sends four refunds of up to %s, of which the core should book one.\n", cfg.Show(cfg.Minor), cfg.Show(cfg.Minor+1))
 	}
-	return fmt.Sprintf(`This check moves real money. It sends three debits of %s from account %s to account %s,
-of which the core should book one, and a debit of %s, which it should decline.
-%sIt reverses what was booked. A core that breaks its promises may keep money, or credit too much.
-`, cfg.Show(cfg.Minor), ending(c.Account), ending(c.CreditorAccount), declined, refunds)
+	return fmt.Sprintf(`This check moves real money. It sends up to %s debits of %s from account %s to account %s,
+with reversals before, during and after them. At most one of these debits should stand at a time.
+It also sends a debit of %s, which the core should decline.
+%s, and a faulty core may credit its amount.
+%sIt stops at the first movement that it cannot explain, and reverses what was booked.
+A core that breaks its promises may keep money, or credit too much to either account.
+`, debits, cfg.Show(cfg.Minor), ending(c.Account), ending(c.CreditorAccount), declined, reversed, refunds)
 }
 
 func (c *coreCheck) check(ctx context.Context, cfg conformance.Config, o config.ConnectOptions) (*conformance.Report, error) {

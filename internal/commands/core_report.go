@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"slices"
 	"strings"
 
 	"netbank/core-adapter/conformance"
@@ -43,6 +44,9 @@ func (c *coreCheck) tell(t *terminal, r *conformance.Report, show func(int64) st
 	}
 	if r.Result == conformance.Passed {
 		t.say("\nPassed: every promise that netbank relies on with this configuration holds.")
+		if slices.ContainsFunc(r.Findings, func(f conformance.Finding) bool { return f.Verdict == conformance.Warning }) {
+			t.say("Read the warnings above before you rely on this core.")
+		}
 		if !c.CoreRefunds {
 			t.say("Refunds were not checked. If the core has them, check again with --core-refunds.")
 		}

@@ -46,7 +46,9 @@ func TestCoreCheckSendsNothingWithoutConsentOrWithWrongFlags(t *testing.T) {
 	}
 	f("", 64, "add --yes")
 	f("n\n", 1, "not confirmed")
-	f("n\n", 1, "three debits of JPY 5 from account …0001 to account …0002", "--currency", "jpy", "--amount", "5")
+	f("n\n", 1, "up to nine debits of JPY 5 from account …0001 to account …0002", "--currency", "jpy", "--amount", "5")
+	f("n\n", 1, "its whole balance plus CNY 1.00, which the core should decline.\nIf no inquiry finds that debit declined, it is reversed too")
+	f("n\n", 1, "CNY 1.00 from account …0005, which the core should decline.\nThat debit is reversed too", "--decline-account", "6222020000000005")
 	f("y\n", 64, "is not host:port")
 	f("y\n", 64, "--creditor-account", "--creditor-account=")
 	f("y\n", 64, "must differ", "--creditor-account", "6222020000000001")

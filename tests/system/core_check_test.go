@@ -115,6 +115,23 @@ func TestCoreCheck_PassesGoodHosts(t *testing.T) {
 	f("netbank", `{"unknownReversalCode":"25"}`, "warning", `reversal.codes."25": not-found`)
 }
 
+func TestCoreCheck_ReversesADeclinedDebitOfTheDeclineAccount(t *testing.T) {
+	c := newCheckCases(t)
+	defer c.running.Wait()
+	f := func(words string, more ...string) {
+		c.run("netbank", "{}", func(t *testing.T, host *programs.Host, flags []string) {
+			out := coreCheck(t, 0, append(flags, more...), words, "up to nine debits")
+			leftAtHost(t, host, out, 0)
+			if got := host.Status().Debits; got != 9+1 {
+				t.Errorf("the host got %d debits, want the nine and the one to be declined:\n%s", got, out)
+			}
+		})
+	}
+	f("warning     Its reversal is acknowledged and credits nothing: not sent")
+	f("holds       Its reversal is acknowledged and credits nothing", "--decline-account", "9999000000000051")
+	f("must show no booking", "--decline-account", "9999000000000014") // which has no balance
+}
+
 func TestCoreCheck_TriesThePaymentID(t *testing.T) {
 	c := newCheckCases(t)
 	defer c.running.Wait()
@@ -286,7 +303,11 @@ func TestCoreCheck_PassesTheLabsCores(t *testing.T) {
 		if len(flags) == 0 {
 			t.Fatal("the bank's flags name no core")
 		}
-		t.Log(coreCheck(t, 0, flags, "holds       A refund is approved and credited", "The balance is as it was: CNY 50.00"))
+		words := []string{"holds       A reversal during its debit", "holds       A refund is approved and credited", "The balance is as it was: CNY 50.00"}
+		if core == "postgres" {
+			words = append(words, "up to eleven debits", "holds       Two copies of a request at once")
+		}
+		t.Log(coreCheck(t, 0, flags, words...))
 		r.Core.Stop(t)
 	}
 }
