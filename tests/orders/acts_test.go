@@ -57,8 +57,9 @@ var acts = []act{
 	{"approve", "for-tonight for-tonight by-deputy", nightlyFiles | partners, 6, (*sequence).approve},
 	{"approve-alone", "own-token shared-token support", anyTopic, 1, (*sequence).approveAlone},
 	{"reject", "", anyTopic, 1, (*sequence).reject},
-	{"withdraw", "", nightlyFiles | partners, 2, (*sequence).withdrawApproval},
-	{"remove-deputy", "", nightlyFiles | partners, 2, (*sequence).removeDeputy},
+	{"withdraw", "last new", nightlyFiles | partners, 4, (*sequence).withdrawApproval},
+	{"remove-deputy", "now after-approval", nightlyFiles | partners, 3, (*sequence).removeDeputy},
+	{"cut-approved", "phone debit-max", nightlyFiles | partners, 2, (*sequence).cutApproved},
 
 	{"change-password", "", credentials, 3, (*sequence).changePassword},
 	{"reset", "code code code earlier-code passkey", credentials | protections, 4, (*sequence).resetPassword},

@@ -119,8 +119,31 @@ func (s *sequence) unusedApprovals() (all []approval) {
 	return slices.DeleteFunc(all, func(a approval) bool { return !s.now().Before(a.until) })
 }
 
+// approveNewPhone leaves an unused approval, which single steps seldom do at the right moment.
+func (s *sequence) approveNewPhone(way string) {
+	s.importCustomer("phone")
+	s.approve(way)
+}
+
+// cutApproved narrows a field whose widening has just been approved, and then sends the approved line again.
+func (s *sequence) cutApproved(field string) bool {
+	send := s.importCustomer
+	if field == "debit-max" {
+		send = s.importPartner
+		send(field) // the first one lowers it
+	}
+	send(field)
+	approved := s.approve("for-tonight")
+	send("no-" + field)
+	send("stale")
+	return approved
+}
+
 // withdrawApproval checks that exactly the unused approvals are listed, and rejects the request that was approved last.
-func (s *sequence) withdrawApproval(string) bool {
+func (s *sequence) withdrawApproval(way string) bool {
+	if way == "new" {
+		s.approveNewPhone("for-tonight")
+	}
 	said, _ := s.command(operator, "approvals", "list")
 	unused := false
 	for _, r := range s.approvedImports {
@@ -151,7 +174,11 @@ func (s *sequence) addDeputy() {
 	}
 }
 
-func (s *sequence) removeDeputy(string) bool {
+func (s *sequence) removeDeputy(way string) bool {
+	if way == "after-approval" {
+		s.addDeputy()
+		s.approveNewPhone("by-deputy")
+	}
 	said, ok := s.command(operator, "operators", "remove", s.deputy(), "--reason=stolen", "--yes")
 	if !ok {
 		return false

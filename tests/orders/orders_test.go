@@ -165,8 +165,8 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 		"file:reset-password approve:for-tonight file:tidy pay:phone",
 		"partner-file:debit-max partner-file:debit-max approve:for-tonight partner-file:no-debit-max partner-file:stale try-forbidden approve:newest",
 		"file:phone approve:for-tonight file:no-phone file:stale try-forbidden approve:newest",
-		"file:phone approve:by-deputy remove-deputy file:unchanged try-forbidden approve:by-deputy file:unchanged",
-		"file:phone approve:for-tonight withdraw file:unchanged try-forbidden approve:newest",
+		"file:phone approve:by-deputy remove-deputy:now file:unchanged try-forbidden approve:by-deputy file:unchanged",
+		"file:phone approve:for-tonight withdraw:last file:unchanged try-forbidden approve:newest",
 		"file:phone next-customer:widens approve:for-tonight reject file:unchanged try-forbidden approve:newest",
 		"enrol:customers enrol:partners",
 	)
