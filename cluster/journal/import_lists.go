@@ -219,9 +219,10 @@ func (m *Machine) ListedChanges(digest, after []byte, most int, now Millis) (pag
 		return len(page) < most
 	})
 	own := m.list(digest)
+	approved := m.isApproved(own, now)
 	live, _ := m.lists(now)
 	for i, c := range page {
-		rejectedSince := m.isApproved(own, now) && m.lastRejection(live, c.Digest) > own.Approved
+		rejectedSince := approved && m.lastRejection(live, c.Digest) > own.Approved
 		page[i].Ended = rejectedSince || !m.isCurrent(c.ListedChange)
 	}
 	return page

@@ -308,6 +308,7 @@ func (m *Machine) recordLine(line *command.ImportLine, plan *ImportPlan, key []b
 		plan.history.Revision++
 		m.outdateWidenings(key, "an import")
 	}
+	plan.noteChange(FieldRecord, !known && m.ImportsNeedApproval()) // another new record may have been approved for the id
 	if len(plan.changed) > 0 && m.version >= VersionRevisions {
 		m.needs(VersionRevisions)
 		plan.history.countChanges(plan.changed)

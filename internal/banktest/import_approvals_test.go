@@ -48,6 +48,16 @@ func TestApproval_EndsWhenItsFieldChanges(t *testing.T) {
 	})
 }
 
+func TestApproval_OfANewCustomerEndsWhenAnotherGetsTheID(t *testing.T) {
+	runNightly(t, func(b nightlyBank) {
+		line := customerLine(105, "77105", "77101", `"tier"`, `"samePerson":false,"tier"`)
+		b.approves(b.sends(75, "customers", line))
+		b.sends(0, "customers", customerLine(105, "Lin", "Zhao"))
+		b.hasUnusedApprovals(0)
+		b.sends(75, "customers", line, "another person")
+	})
+}
+
 func TestApproval_ARequestWhoseFieldHasChangedIsLeftOut(t *testing.T) {
 	runNightly(t, func(b nightlyBank) {
 		raised := customerLine(101, `"tier":1`, `"tier":0`)
