@@ -175,9 +175,8 @@ func (p *port) decideRequest(approve bool) http.HandlerFunc {
 		}
 		number, _ := strconv.ParseUint(r.PathValue("request"), 10, 64)
 		if !approve {
-			unused := p.unusedApprovals()
-			if i := slices.IndexFunc(unused, func(a UnusedApproval) bool { return a.Number == number }); i >= 0 {
-				p.perform(w, r, withdrawal(r, unused[i], in.Reason))
+			if unused, ok := p.unusedApproval(number); ok {
+				p.perform(w, r, withdrawal(r, unused, in.Reason))
 				return
 			}
 		}

@@ -148,38 +148,64 @@ func (p *port) previewWidening(number uint64, c *command.AllowWidening) (all sen
 	return append(all, phrase.Warning(phrase.New("effect.widens-compare", "kind", kind, "number", number))), nil
 }
 
-// unusedApprovals returns the approvals of imports that a file can still use.
-func (p *port) unusedApprovals() (all []UnusedApproval) {
-	var approved []journal.ImportApproval
+// importApprovals returns the approvals of imports that are in force, including used ones.
+func (p *port) importApprovals() (all []journal.ImportApproval) {
 	now := p.Bank.Now()
-	_ = p.view(func(m *journal.Machine) { approved = m.ImportApprovals(now) }) // without a journal there are none
-	for _, a := range approved {
-		if p.isSpent(a.Digest) {
-			continue
-		}
-		detail := cmp.Or(a.Detail, fmt.Sprintf("digest %x", a.Digest[:16]))
-		all = append(all, UnusedApproval{Number: a.Number, Detail: detail, Operator: a.Operator, Reason: a.Reason, Approver: a.Approver, Expires: timeOf(a.Expires)})
-	}
+	_ = p.view(func(m *journal.Machine) { all = m.ImportApprovals(now) }) // without a journal there are none
 	return all
+}
+
+func unusedApprovalOf(a journal.ImportApproval) UnusedApproval {
+	detail := cmp.Or(a.Detail, fmt.Sprintf("digest %x", a.Digest[:16]))
+	return UnusedApproval{Number: a.Number, Detail: detail, Operator: a.Operator, Reason: a.Reason, Approver: a.Approver, Expires: timeOf(a.Expires)}
+}
+
+// unusedApprovals returns those that a file can still use. It remembers the others, because a large one takes seconds to read.
+func (p *port) unusedApprovals() (all []UnusedApproval) {
+	known := p.spentApprovals.Load()
+	var spent []uint64
+	for _, a := range p.importApprovals() {
+		remembered := known != nil && slices.Contains(*known, a.Number)
+		if remembered || p.isSpent(a.Digest) {
+			spent = append(spent, a.Number)
+		} else {
+			all = append(all, unusedApprovalOf(a))
+		}
+	}
+	p.spentApprovals.Store(&spent)
+	return all
+}
+
+// unusedApproval returns the approval of a request, if a file can still use it.
+func (p *port) unusedApproval(number uint64) (UnusedApproval, bool) {
+	for _, a := range p.importApprovals() {
+		if a.Number == number {
+			return unusedApprovalOf(a), !p.isSpent(a.Digest)
+		}
+	}
+	return UnusedApproval{}, false
+}
+
+func sayEnded(a UnusedApproval) *phrase.Phrase {
+	return phrase.New("effect.approval-withdrawn", "number", a.Number, "approver", a.Approver, "what", phrase.Untranslated(a.Detail))
 }
 
 // withdrawal returns the action that withdraws an unused approval.
 func withdrawal(r *http.Request, a UnusedApproval, reason string) action {
 	decide := &command.DecideRequest{Number: a.Number, Withdraw: true, Reason: reason, Operator: caller(r)}
-	withdrawn := phrase.New("effect.approval-withdrawn", "number", a.Number, "approver", a.Approver, "what", phrase.Untranslated(a.Detail))
 	return action{
 		name: journal.VerbRequestReject, reason: reason, attributes: []any{"request", a.Number}, selfAudited: true, concurrent: true,
-		preview:  says(withdrawn, phrase.New("effect.values-rejected")),
+		preview:  says(sayEnded(a), phrase.New("effect.values-rejected")),
 		command:  &journal.Command{Body: &command.Command_DecideRequest{DecideRequest: decide}},
 		refusals: refusals{journal.NotFound: api.Refuse("problem.request-overtaken", "number", a.Number)},
 	}
 }
 
-// previewEndedApprovals names what an operator has approved, and what ends with that operator's removal.
+// previewEndedApprovals names the approvals that end with an operator's removal. That is urgent, so it does not sort out the used ones.
 func (p *port) previewEndedApprovals(name string) (all sentences) {
-	for _, a := range p.unusedApprovals() {
+	for _, a := range p.importApprovals() {
 		if a.Approver == name {
-			all = append(all, phrase.New("effect.approval-withdrawn", "number", a.Number, "approver", name, "what", phrase.Untranslated(a.Detail)))
+			all = append(all, sayEnded(unusedApprovalOf(a)))
 		}
 	}
 	var files []journal.ImportLink

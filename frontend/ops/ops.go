@@ -181,6 +181,8 @@ type port struct {
 	metrics  *metrics
 	searches atomic.Int32 // that are running
 	importer imports.Importer
+	// spentApprovals has the numbers of the approved imports that unusedApprovals has last found to be of no more use.
+	spentApprovals atomic.Pointer[[]uint64]
 
 	eventReaders atomic.Int32 // that are being answered
 	statements   *statement.Source

@@ -65,7 +65,7 @@ func TestUpgrade_AnApprovalOfAnImportHoldsUntilItsFieldChanges(t *testing.T) {
 		return u.call(u.leader(), http.MethodPost, "/api/v1/approvals/on", rule, new(ops.Change)) == nil
 	})
 	leader = u.leader()
-	u.OperateAt(leader.Operator, tokens["ann"], 0, []string{"approvals", "list"}, "Approved, and not used yet")
+	u.OperateAt(leader.Operator, tokens["ann"], 0, []string{"approvals", "list"}, "still to be used")
 	as("ann", 0, importing(9001, 0), "tier 1 to 0")
 	as("ann", 0, importing(9002, 2))
 	as("ann", 75, importing(9002, 0), "tier 2 to 0")

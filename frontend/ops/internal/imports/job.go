@@ -190,7 +190,7 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 		i.reject(n+1, refused)
 	default:
 		i.decideWaiting(ctx)
-		if i.DryRun {
+		if i.DryRun && !i.overflow { // then no line was looked at, and the errors say why
 			i.counts.Comparisons = i.compareRequests()
 		}
 		interrupted = ctx.Err() != nil
