@@ -141,11 +141,7 @@ func (p *port) previewWidening(number uint64, c *command.AllowWidening) (all sen
 	if rest := int(c.Count) - len(c.Shown); rest > 0 {
 		all = append(all, phrase.Warning(phrase.New("effect.widens-more", "n", rest)))
 	}
-	kind := "customers"
-	if c.Partners {
-		kind = "partners"
-	}
-	return append(all, phrase.Warning(phrase.New("effect.widens-compare", "kind", kind, "number", number))), nil
+	return append(all, phrase.Warning(phrase.New("effect.widens-compare", "number", number))), nil
 }
 
 // importApprovals returns the approvals of imports that are in force, including used ones.

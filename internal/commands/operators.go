@@ -130,7 +130,7 @@ func printUnusedApprovals(t *terminal, all []ops.UnusedApproval) {
 	if len(all) == 0 {
 		return
 	}
-	t.say("\nApproved, and at least in part still to be used; `netbank approvals reject NUMBER --reason TEXT` withdraws one:")
+	t.say("\nApproved, and at least in part still to be used; `netbank approvals reject %d --reason TEXT` withdraws the first:", all[0].Number)
 	table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "APPROVED\tWHAT\tWHO\tAPPROVER\tEXPIRES")
 	for _, a := range all {
