@@ -11,11 +11,43 @@ import (
 	"netbank/cluster/journal"
 )
 
-// fakeWallClock is a wall clock that a test can set.
-type fakeWallClock struct{ off atomic.Int64 }
+// fakeWallClock is a wall clock that a test can set, and slew together with the monotonic clock.
+type fakeWallClock struct {
+	off    atomic.Int64
+	slewed atomic.Pointer[slewing]
+}
 
-func (j *fakeWallClock) now() time.Time        { return time.Now().Add(time.Duration(j.off.Load())) }
+type slewing struct {
+	since  time.Time
+	gained time.Duration // until then
+	rate   float64       // seconds gained per second; at -1 the clocks stand still
+}
+
+func (j *fakeWallClock) now() time.Time {
+	now := time.Now()
+	return now.Add(time.Duration(j.off.Load()) + j.drift(now))
+}
+
 func (j *fakeWallClock) set(off time.Duration) { j.off.Store(int64(off)) }
+
+func (j *fakeWallClock) drift(at time.Time) time.Duration {
+	s := j.slewed.Load()
+	if s == nil {
+		return 0
+	}
+	return s.gained + time.Duration(s.rate*float64(at.Sub(s.since)))
+}
+
+func (j *fakeWallClock) slew(rate float64) {
+	now := time.Now()
+	j.slewed.Store(&slewing{now, j.drift(now), rate})
+}
+
+func (j *fakeWallClock) slewFor(rate float64, d time.Duration) {
+	j.slew(rate)
+	time.Sleep(d)
+	j.slew(0)
+}
 
 // granted attempts a confirmation, and reports whether the clock allowed it.
 func (r *testNode) granted() bool {

@@ -14,8 +14,10 @@ import (
 const (
 	// clockVoteTimeout is how long a leader waits for the other coordinators' clocks, unless a majority agrees earlier.
 	clockVoteTimeout = 3 * time.Second
-	// clockVoteEvery is the pause between two votes while the journal's time is unconfirmed.
+	// clockVoteEvery is the pause after a vote that has changed nothing.
 	clockVoteEvery = 2 * time.Second
+	// correctFrom is the difference from the clocks at which the journal's time is corrected, before anybody is warned of it.
+	correctFrom = ClockYieldAt / 2
 	// anyClock lets every clock vote.
 	anyClock = math.MinInt64
 )
@@ -24,7 +26,7 @@ const (
 type clockVote struct {
 	quorum  int
 	aborted bool // the node is closing, and must stamp nothing
-	// bases has what each clock with a vote showed at clock.origin, in ms, in ascending order. An answer's travel time
+	// bases has what each clock with a vote showed at reading 0 of the monotonic clock, in ms, in ascending order. An answer's travel time
 	// only makes it earlier.
 	bases []int64
 }
@@ -39,12 +41,20 @@ func (v clockVote) reached() (base int64, ok bool) {
 
 // agreed reports whether a majority shows the same time. Further votes then cannot move the result beyond their spread.
 func (v clockVote) agreed() bool {
+	_, _, agreed := v.majority()
+	return agreed
+}
+
+// majority returns the first and the last base of a majority that shows the same time.
+func (v clockVote) majority() (earliest, latest int64, agreed bool) {
 	for i := 0; v.quorum > 0 && i+v.quorum <= len(v.bases); i++ {
-		if v.bases[i+v.quorum-1]-v.bases[i] <= ClockYieldAt.Milliseconds() {
-			return true
+		earliest = v.bases[i]
+		latest = v.bases[i+v.quorum-1]
+		if latest-earliest <= ClockYieldAt.Milliseconds() {
+			return earliest, latest, true
 		}
 	}
-	return false
+	return 0, 0, false
 }
 
 // memberLister is implemented by logs that have several members. *replica.Replica does.
@@ -65,6 +75,9 @@ func (n *Node) otherVoters() (others []journal.NodeID) {
 	}
 	return others
 }
+
+// quorumWith returns the size of a majority of this node and the others.
+func quorumWith(others []journal.NodeID) int { return (len(others)+1)/2 + 1 }
 
 // voteAfterColdStart holds a vote if this node is about to lead others and has no earlier leader's time to continue.
 // The whole journal must be applied. A clock that is further behind it than an operator has accepted has no vote.
@@ -92,12 +105,12 @@ func (n *Node) collectClocks(earliest int64) clockVote {
 	for _, node := range others {
 		n.start(func() { n.askClock(ctx, node, answers) })
 	}
-	vote := clockVote{quorum: voters/2 + 1}
+	vote := clockVote{quorum: quorumWith(others)}
 	for left := voters; left > 0 && !vote.agreed(); left-- {
 		select {
 		case wall := <-answers:
 			if wall > 0 && wall >= earliest {
-				vote.bases = append(vote.bases, wall-n.clock.elapsed().Milliseconds())
+				vote.bases = append(vote.bases, wall-n.clock.reading())
 				slices.Sort(vote.bases)
 			}
 		case <-ctx.Done():
@@ -140,23 +153,4 @@ func (n *Node) readClock(ctx context.Context, node journal.NodeID) (int64, error
 	link.Close(ErrClosed)
 	link.Wait()
 	return welcomed.WallMillis, nil
-}
-
-// repeatClockVote goes on asking while the journal's time is unconfirmed. Of two clocks that disagree, the earlier one
-// wins, and it may be the wrong one. That shows once it is corrected or a missing coordinator is back.
-func (l *leader) repeatClockVote() {
-	if !l.n.clock.unconfirmed.Load() || l.voting || l.now-l.voted < clockVoteEvery {
-		return
-	}
-	term := l.term
-	l.voting = l.n.start(func() {
-		vote := l.n.collectClocks(anyClock)
-		l.n.inbox.do(func(l *leader) {
-			l.voting = false
-			l.voted = l.now
-			if l.phase == ready && l.term == term && l.n.clock.confirm(vote) {
-				l.n.logger.Info("a majority of the coordinators' clocks has confirmed the journal's time")
-			}
-		})
-	})
 }

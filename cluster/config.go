@@ -198,6 +198,9 @@ type Config struct {
 	Wall func() time.Time
 	// Suspended returns for how long the machine has been suspended since it was started; nil means to ask the system.
 	Suspended func() time.Duration
+	// Drift simulates a monotonic clock that is slewed or stands still: it returns how far that clock is ahead at a time, and
+	// must not make it go back. Timers are not affected. nil means none; only tests and netbank-lab set it.
+	Drift func(time.Time) time.Duration
 	// ClusterID is the same on all nodes of a cluster, and different between clusters. It may be empty if there is only
 	// one.
 	ClusterID string
@@ -309,9 +312,21 @@ func (c Config) validate() error {
 	return nil
 }
 
-// driftShift bounds how much the monotonic clocks of two nodes may differ in speed: 2^-10, about a thousand parts per
-// million. Quartz clocks stay below fifty.
+// driftShift bounds how much two clocks differ in speed unless one is slewed: 2^-10, about a thousand parts per million.
+// Quartz clocks stay below fifty.
 const driftShift = 10
+
+// chrony slews a clock by at most a twelfth (maxslewrate in chrony.conf), and that moves the monotonic clock too. So while the
+// slowest clock counts slewSlow, the fastest counts slewFast.
+const (
+	slewSlow = 11
+	slewFast = 13
+)
+
+// resolveAfter is when, by any clock, seatLifetime has passed by every other (rule 2).
+func (c Config) resolveAfter() time.Duration {
+	return c.seatLifetime()*slewFast/slewSlow + resolveMargin
+}
 
 // seatLifetime is how long after its grant a payment may still be inside the core, or on its way there.
 func (c Config) seatLifetime() time.Duration { return c.SendBy + c.CoreLimit }

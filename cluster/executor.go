@@ -75,7 +75,7 @@ func (n *Node) send(c *call, term uint64, p *journal.Payment) Answer {
 		until = c.sendBy
 	}
 	// Pass the absolute time, not the time left: this goroutine may be descheduled between two readings of the clock.
-	sendBefore := n.clock.origin.Add(until)
+	sendBefore := n.clock.deadline(until)
 	now := time.Now()
 	if !now.Before(sendBefore) {
 		return Answer{Word: NotSent, Err: errTooLateToSend}

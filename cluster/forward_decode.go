@@ -12,7 +12,8 @@ import (
 // followerMessage is a message from a follower.
 type followerMessage struct {
 	*wire.Message
-	call *call // the call in it, if there is one
+	call    *call // the call in it, if there is one
+	arrived gate.Time
 }
 
 // decodeMessages decodes and checks the calls in a follower's messages. now is when they were read, which is never
@@ -20,7 +21,7 @@ type followerMessage struct {
 func decodeMessages(peer stream.Identity, all []*wire.Message, now gate.Time) []followerMessage {
 	out := make([]followerMessage, len(all))
 	for i, m := range all {
-		out[i].Message = m
+		out[i] = followerMessage{Message: m, arrived: now}
 		if c := cmp.Or(m.GetCall(), m.GetAnswered().GetNext()); c != nil {
 			out[i].call = decodeCall(peer, c, now)
 		}
@@ -31,7 +32,7 @@ func decodeMessages(peer stream.Identity, all []*wire.Message, now gate.Time) []
 // decodeCall creates a call of this leader from a follower's call. A call that no node would send is marked as bad and
 // answered with BadCommand. Until the leader handles the call, its deadline field holds its budget.
 func decodeCall(peer stream.Identity, m *wire.Call, now gate.Time) *call {
-	rc := &remoteCall{id: m.Id, command: m.Command, sent: m.SentUs, arrived: now}
+	rc := &remoteCall{id: m.Id, command: m.Command, transit: transit{m.SentUs, now}}
 	c := &call{
 		urgent: m.Urgent, class: gate.Class(min(m.Class, uint32(gate.Classes-1))), tier: uint8(min(m.Tier, gate.Tiers-1)),
 		partner: m.Partner, weight: m.Weight, deadline: min(max(stream.Duration(m.BudgetUs), 0), QueueWaitMax),

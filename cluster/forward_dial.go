@@ -57,7 +57,8 @@ func (n *Node) followLeader(node journal.NodeID) error {
 	if err != nil {
 		return err
 	}
-	link.Beat(n.resolver.withAges(n.withPresence(n.heartbeatWithReport(link, welcomed.Term))))
+	beat := n.withReading(n.heartbeatWithReport(link, welcomed.Term))
+	link.Beat(n.resolver.withAges(n.withPresence(beat)))
 	n.logger.Info("this node follows", "leader", node, "term", welcomed.Term)
 	n.inbox.do(func(l *leader) {
 		l.peerVersions[node] = welcomed.Journal

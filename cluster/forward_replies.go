@@ -195,7 +195,7 @@ func (l *leader) handleAuthoriseResult(c *call, r *wire.Result) {
 // because it removes the call from the forwarded calls.
 //
 // The leader counts the send-by time from the grant, by its own clock. This node counts it by its own clock from when
-// it sent the call, plus the time between the call's arrival at the leader and its grant. A call cannot arrive before
+// it sent the call or a later heartbeat, plus the time between that message's arrival and the grant. Nothing arrives before
 // it was sent. So this node's deadline is never later than the leader's, however long the messages travelled.
 func (l *leader) handlePermit(g *wire.Go) error {
 	c := l.forwarder.calls[g.Id]

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"netbank/cluster/gate"
@@ -42,18 +43,17 @@ type followerSession struct {
 	startedAt      gate.Time            // when its process started, at the latest
 	report         []byte               // its status report; nil if nothing yet
 	clockOff       *time.Duration       // how far its clock is ahead of the journal's time; nil if it does not know
+
+	lastBeat atomic.Pointer[transit] // nil if its version does not date heartbeats. The link's writer reads it, too
 }
 
 // remoteCall is the additional state of a call that a follower has forwarded.
 type remoteCall struct {
-	session *followerSession
-	id      uint64
-	command []byte // as received
-	sent    int64  // when the node sent it, by the node's clock; its permit returns this
-	// arrived is when the call was read. Unlike the leader's time of the turn that handles it, this is never before it
-	// was sent.
-	arrived    gate.Time
-	term       uint64 // of the leadership that took it
+	session    *followerSession
+	id         uint64
+	command    []byte  // as received
+	transit    transit // of the call, or of the last heartbeat before its grant; its permit counts from this
+	term       uint64  // of the leadership that took it
 	invalid    bool
 	granted    bool         // the grant is committed: only this follower may get the permit
 	permitSent bool         // its permit was given to a stream
@@ -97,7 +97,7 @@ func (l *leader) acceptFollower(link *stream.Link, peer stream.Identity) (*follo
 	if peer.Role == stream.Coordinator {
 		beat = l.n.resolver.withAges(beat)
 	}
-	link.Beat(beat)
+	link.Beat(fs.withEcho(beat))
 	l.updateReachability() // this node may be the first that can reach the core
 	return fs, nil
 }
@@ -220,13 +220,25 @@ func (l *leader) deliverPermit(c *call) {
 	}
 }
 
-// sendPermit sends a permit. GoodForUs is counted by the node's own clock from when it sent the call. It is the time
-// between the call's arrival here and its grant, plus send-by.
+// countFromLastHeartbeat is called at the grant. A call may have waited for minutes, in which slewed clocks differ by more
+// than send-by.
+func (rc *remoteCall) countFromLastHeartbeat() {
+	if last := rc.session.lastBeat.Load(); last != nil && rc.transit.arrived < last.arrived {
+		rc.transit = *last
+	}
+}
+
+// sendPermit sends a permit. GoodForUs is counted by the node's own clock from when it sent a message. It is the time
+// between that message's arrival here and the grant, plus send-by.
 func (fs *followerSession) sendPermit(c *call, term uint64) {
 	rc := c.remote
 	rc.permitSent = true
+	waited := c.granted - rc.transit.arrived
+	if fs.lastBeat.Load() != nil { // otherwise the wait may be so long that this would use up send-by
+		waited = min(waited, waited*slewSlow/slewFast) // it may be negative
+	}
 	fs.send(&wire.Message{Body: &wire.Message_Go{Go: &wire.Go{
-		Id: rc.id, Term: term, SentUs: rc.sent, GoodForUs: stream.Micros(c.granted - rc.arrived + fs.n.cfg.SendBy),
+		Id: rc.id, Term: term, SentUs: rc.transit.sent, GoodForUs: stream.Micros(waited + fs.n.cfg.SendBy),
 		Payment: stream.PutPayment(&c.result.Payment),
 	}}})
 }
@@ -294,7 +306,7 @@ func (l *leader) handleFollowerMessages(fs *followerSession, link *stream.Link, 
 				fs.report = text
 			}
 		case *wire.Message_Heartbeat:
-			fs.noteClockOffset(body.Heartbeat)
+			fs.noteClocks(body.Heartbeat, m.arrived)
 			l.n.resolver.learnAges(body.Heartbeat.GetGrantAges())
 			fs.health = body.Heartbeat.GetHealth()
 			err = fs.handleHeartbeat(body.Heartbeat, l.now)

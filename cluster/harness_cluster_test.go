@@ -285,6 +285,7 @@ func (r *testCluster) bootWorker(i int) {
 	cfg := Config{Replica: replica.Config{Node: journal.NodeID(i + 1)}, Core: r.coreOf(i), Gate: r.testNode.cfg.Gate, Line: r.testNode.cfg.Line, SignIns: r.testNode.cfg.SignIns}
 	cfg.About, cfg.Connection = r.reportOf(i), r.connections[i]
 	cfg.Wall, cfg.CacheEntries = r.walls[i].now, r.testNode.cfg.CacheEntries
+	cfg.Drift = r.walls[i].drift
 	cfg.Coordinators = func() []journal.NodeID {
 		if r.noReads.Load() {
 			return nil
@@ -319,6 +320,7 @@ func (r *testCluster) bootNode(i int) {
 	cfg := Config{Replica: replica.Config{Node: journal.NodeID(i + 1)}, Core: r.coreOf(i), Gate: r.testNode.cfg.Gate, Line: r.testNode.cfg.Line, SignIns: r.testNode.cfg.SignIns}
 	cfg.About, cfg.Connection = r.reportOf(i), r.connections[i]
 	cfg.Wall, cfg.CacheEntries = r.walls[i].now, r.testNode.cfg.CacheEntries
+	cfg.Drift = r.walls[i].drift
 	cfg.FairLine = r.testNode.cfg.FairLine
 	member.handOver = func(to journal.NodeID) { r.elect(int(to) - 1) }
 	cfg.Leader = func() (journal.NodeID, uint64) {

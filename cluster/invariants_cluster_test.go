@@ -38,6 +38,7 @@ func drawSteps(t *rapid.T, nodes int) []step {
 		"usurp", "notice", "cut", "cut", "cut", "slow", "fast", "deafen", "hear", "lag", "kill", "core gone", "core back", "no core", "core again", "pause",
 		"balance", "balance", "doubt", "look", "look", "look",
 		"cancel", "cancel", "cancel", "brief", "brief", "clock", "clock", "right clock", "quit", "install", "stall", "stall", "freeze", "freeze",
+		"all clocks", "all clocks", "slew", "slew",
 		"debit", "debit", "debit", "debit", "debit", "debit again", "debit again", "debit again", "debit status", "refund", "refund", "revoke",
 	}
 	steps := make([]step, draw("steps", 5, 40))
@@ -56,6 +57,9 @@ func drawSteps(t *rapid.T, nodes int) []step {
 		}
 		if s.what == "clock" {
 			s.delay = time.Duration(draw("off", -200, 200)) * time.Second
+		}
+		if s.what == "all clocks" {
+			s.delay = time.Duration(draw("off", -35, 35)) * time.Second
 		}
 		if s.what == "stall" || s.what == "freeze" {
 			s.delay = ms("delay", 5000)
@@ -260,6 +264,11 @@ func (h *clusterHistory) do(s step) {
 	case "clock":
 		r.clockWasWrong.Store(true)
 		r.walls[s.node].set(s.delay)
+	case "all clocks":
+		r.setClocks(s.delay, s.delay, s.delay)
+	case "slew":
+		r.clockWasWrong.Store(true)
+		r.walls[s.node].slew(slewMax * float64(s.which%3-1))
 	case "right clock":
 		r.walls[s.node].set(0)
 	case "quit":
@@ -353,7 +362,8 @@ func (h *clusterHistory) settle() {
 		r.each(i, func(l *testLink) { l.slow(0) })
 	}
 	for i := range r.walls {
-		r.walls[i].set(0)
+		r.walls[i].slew(0)
+		r.walls[i].set(-r.walls[i].drift(time.Now()))
 	}
 	r.elect(0)
 	r.core.set(func() { r.core.gone, r.core.corrected = false, true })

@@ -63,8 +63,8 @@ type leader struct {
 	pruned          gate.Time // last check of what is past its retention
 	pruning         bool
 	uptime          journal.Span // in which this node has led without a break
-	voting          bool         // see repeatClockVote
-	voted           gate.Time
+	voting          bool         // see startClockVote
+	nextVote        gate.Time
 	sincePrune      int    // commands committed since the last Prune was queued
 	rangedIn        uint64 // the last term in which it was made sure that the journal has reached Config.ReferenceRange
 	holdOver        bool   // the journal was seen without a hold, so creates need not wait for its lock
@@ -364,12 +364,15 @@ func (l *leader) establishLeadership(term uint64, vote clockVote) {
 		last, found = m.Now(), m.FoundLimit()
 		m.Unresolved(func(o journal.Open) bool {
 			// A payment in doubt may still be inside the core if it was granted shortly before the last entry. How long
-			// ago that entry was written is not known for certain.
-			if o.State == journal.StateAuthorised || last-o.Granted < journal.Millis(l.n.cfg.seatLifetime().Milliseconds()) {
+			// ago that entry was written is not known for certain, and a correction may have skipped time in between.
+			if o.State == journal.StateAuthorised || last-o.Granted < journal.Millis((l.n.cfg.seatLifetime()+correctionMax).Milliseconds()) {
 				open = append(open, o)
 			}
 			return true
 		})
+	})
+	open = slices.DeleteFunc(open, func(o journal.Open) bool {
+		return o.State != journal.StateAuthorised && l.n.resolver.knownOverdue(o.ID)
 	})
 	l.n.resolver.inherit(open)
 	l.startClock(last, vote)
@@ -527,10 +530,8 @@ func (l *leader) tickCoarse() {
 	l.raiseReferenceRange()
 	l.startStatistics()
 	l.listFollowers()
-	l.repeatClockVote()
-	if l.n.clock.check(); !l.n.clock.stopped.Load() {
-		l.clockRight = l.now
-		l.n.clock.known.Store(true)
+	if !l.startClockVote() { // a vote has one tick to correct the time before grants stop
+		l.checkClock()
 	}
 	l.transferIfNeeded()
 	l.applyTargets()

@@ -87,6 +87,15 @@ func (l *leader) extendUptime() {
 	l.uptime.To = now
 }
 
+// restartUptime reports the span so far and begins another, because the time that a correction has skipped is no uptime.
+func (l *leader) restartUptime() {
+	if !l.pruning {
+		l.prune()
+	}
+	now := l.n.clock.now()
+	l.uptime = journal.Span{From: now, To: now}
+}
+
 func expireCall(ids []journal.PaymentID) *call {
 	body := &command.Expire{PaymentIds: make([][]byte, len(ids))}
 	for i := range ids {

@@ -140,6 +140,9 @@ func (l *leader) decide(decisions []gate.Decision) {
 			continue
 		}
 		c.granted = l.now
+		if c.remote != nil {
+			c.remote.countFromLastHeartbeat()
+		}
 		l.n.metrics.waited(c.class, l.now-c.created)
 		if c.kind == kindSeat {
 			l.balances.admitted(c, l.now)

@@ -63,7 +63,7 @@ func (l *leader) transferIfNeeded() {
 // successor returns the coordinator that should lead instead of this node, and why, or 0.
 //
 // If this node's clock is off, it is one whose clock is not. The journal's time comes from earlier leaders, so it is a
-// second witness besides the other clock. If all clocks are off alike, none is better, and an operator must look.
+// second witness besides the other clock. If all clocks are off alike, none is better, and the journal follows them if it may.
 //
 // If this node does not know the time, because all were down and its clock is behind the journal, each of the others has
 // its turn, until one has a clock that is right.

@@ -119,9 +119,7 @@ func open(cfg Config, openLog func(replica.Config) (Log, error)) (*Node, error) 
 	}
 	n.pinger, _ = cfg.Core.(pinger)
 	n.refunder, _ = cfg.Core.(Refunder)
-	n.clock.wall, n.clock.suspended, n.clock.origin = cfg.Wall, cfg.Suspended, time.Now()
-	n.clock.added, n.clock.acceptedBefore = cfg.Suspended().Milliseconds(), cfg.Excused
-	n.clock.start(0, false, clockVote{})
+	n.clock.init(&cfg)
 	n.executions = make(chan execution)
 	n.coreCtx, n.coreCancel = context.WithCancel(context.Background())
 	n.coreStatus.Store(&CoreStatus{Reachable: true, Since: cfg.Wall()})
@@ -399,6 +397,9 @@ func (n *Node) Confirming(id journal.PaymentID) bool { return n.watch.outcomeAwa
 // TimeUnconfirmed reports whether this node leads with a time that no majority of the coordinators' clocks has shown
 // since all nodes were down.
 func (n *Node) TimeUnconfirmed() bool { return n.Leading() && n.clock.unconfirmed.Load() }
+
+// TimeAhead returns how much the journal's time has yet to lose by running slower, because most clocks were behind it.
+func (n *Node) TimeAhead() time.Duration { return n.clock.ahead() }
 
 // RealTime returns the time of day, by the leader's clock. So it is right even if this machine's clock is not.
 func (n *Node) RealTime() time.Time { return n.TimeOf(n.Now()) }

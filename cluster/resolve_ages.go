@@ -45,7 +45,15 @@ func (r *resolver) date(o journal.Open, by time.Duration) *retryState {
 
 // overdue reports whether a debit can neither be sent nor be on its way any more (rule 2). The caller holds the lock.
 func (r *resolver) overdue(d *retryState, now time.Duration) bool {
-	return now-d.grantedBy >= r.n.cfg.seatLifetime()+resolveMargin
+	return now-d.grantedBy >= r.n.cfg.resolveAfter()
+}
+
+// knownOverdue reports whether this node has already watched a grant for as long as rule 2 demands.
+func (r *resolver) knownOverdue(id journal.PaymentID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	d := r.pending[id]
+	return d != nil && r.overdue(d, r.n.clock.elapsed())
 }
 
 // inherit dates the grants that a new leader has just read from its journal. It could not apply the last ones of its
@@ -55,7 +63,7 @@ func (r *resolver) inherit(open []journal.Open) {
 	if !ok {
 		return
 	}
-	by := log.LastArrival().Sub(r.n.clock.origin)
+	by := r.n.clock.elapsedAt(log.LastArrival())
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, o := range open[:min(len(open), DoubtfulMax)] {
@@ -93,8 +101,8 @@ func (r *resolver) withAges(beat func() *wire.Message) func() *wire.Message {
 	}
 }
 
-// learnAges adopts the ages in another coordinator's heartbeat. The time for which it travelled is not counted, and the sender's
-// clock may be a little fast.
+// learnAges adopts the ages in another coordinator's heartbeat. The time for which it travelled is not counted. The sender's
+// clock may be fast, but resolveAfter allows for that.
 func (r *resolver) learnAges(ages []*wire.GrantAge) {
 	if len(ages) == 0 {
 		return
@@ -109,7 +117,7 @@ func (r *resolver) learnAges(ages []*wire.GrantAge) {
 		// After a restore from a backup, the sender may mean another grant of the same payment.
 		if d := r.pending[journal.PaymentID(g.Payment)]; d != nil && d.stamp == journal.Millis(g.GrantedMs) {
 			age := max(stream.Duration(g.AgeUs), 0)
-			d.grantedBy = min(d.grantedBy, now-(age-age>>driftShift))
+			d.grantedBy = min(d.grantedBy, now-age)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (r *testCluster) loseDebit(x Confirmation) time.Time {
 // reversedOnTime checks that a payment waits for as long as rule 2 demands, and hardly longer.
 func (r *testCluster) reversedOnTime(x Confirmation, granted time.Time) {
 	r.t.Helper()
-	time.Sleep(time.Until(granted.Add(silenceDefault)))
+	time.Sleep(time.Until(granted.Add(resolveAfterDefault - resolveMargin)))
 	r.is(x, journal.StateAuthorised, 0)
 	time.Sleep(resolveMargin + 3*resolveScan)
 	r.is(x, journal.StateRejected, 0)
@@ -138,7 +138,7 @@ func TestRule2_OnlyAGreaterAgeOfTheSameGrantIsAdopted(t *testing.T) {
 			}
 		})
 	}
-	f(func(*wire.GrantAge) {}, 10230*time.Millisecond) // the sender's clock may be fast
+	f(func(*wire.GrantAge) {}, 10240*time.Millisecond)
 	f(func(g *wire.GrantAge) { g.AgeUs = 1 }, 0)
 	f(func(g *wire.GrantAge) { g.AgeUs = math.MinInt64 }, 0)
 	f(func(g *wire.GrantAge) { g.GrantedMs++ }, 0)

@@ -12,6 +12,9 @@ import (
 
 const silenceDefault = SendByDefault + CoreLimitDefault
 
+// resolveAfterDefault is silenceDefault with rule 2's margins.
+const resolveAfterDefault = silenceDefault*slewFast/slewSlow + resolveMargin
+
 func answering(a Answer) func(Reference) (Answer, bool) {
 	return func(Reference) (Answer, bool) { return a, true }
 }
@@ -35,7 +38,7 @@ func TestResolver_AFirstInquiryWaitsForNoRepeats(t *testing.T) {
 				r.inDoubt(40)
 				r.boot()
 				time.Sleep(after)
-				r.within(15*time.Second, r.orphan(), journal.StateSettled)
+				r.within(resolveAfterDefault+2750*time.Millisecond, r.orphan(), journal.StateSettled)
 			})
 		}
 	}
@@ -66,7 +69,7 @@ func TestRule6_ACoreWithoutInquiriesIsRecoveredByReversal(t *testing.T) {
 			x := r.create()
 			x.Budget = time.Second
 			r.confirm(x)
-			time.Sleep(silenceDefault - 2*time.Second)
+			time.Sleep(resolveAfterDefault - resolveMargin - 2*time.Second)
 			if state := r.state(x); state != journal.StateInDoubt {
 				t.Errorf("%+v: while the debit may still arrive, the payment is %v", s, state)
 			}

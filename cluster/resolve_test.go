@@ -615,6 +615,6 @@ func TestResolver_UnansweredInquiriesDoNotDelayOtherPayments(t *testing.T) {
 		x := r.orphan()
 		r.boot()
 		// One scan each finds it, marks it as in doubt and asks. Waiting for the others would take the core limit.
-		r.within(silenceDefault+resolveMargin+3*resolveScan+firstSeatFor, x, journal.StateSettled)
+		r.within(resolveAfterDefault+3*resolveScan+firstSeatFor, x, journal.StateSettled)
 	})
 }

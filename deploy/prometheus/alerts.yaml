@@ -171,7 +171,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: 'The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off'
-          action: Set the clock right. If the clocks are off by more than 5 s, payments stop. If all are right, start each coordinator once with --accept-clock
+          action: Set the clock right. If all clocks are off by more than 5 s, payments can stop. If all are right, start each coordinator once with --accept-clock
       - alert: NetbankDiskNearlyFull
         expr: netbank_journal_disk_free_bytes < netbank_journal_disk_low_bytes
         labels: {severity: page}

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"slices"
+	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
@@ -59,12 +60,15 @@ func (a *Agent) driftConditions() []health.Condition {
 	return config.Drift(a.config.SettingChecksums(), a.member.LeaderReport().Checksums)
 }
 
-// clockConditions says that the journal's time may come from a wrong clock.
-func (a *Agent) clockConditions() []health.Condition {
-	if !a.node.TimeUnconfirmed() {
-		return nil
+// clockConditions says that the journal's time may come from a wrong clock, or is being corrected.
+func (a *Agent) clockConditions() (all []health.Condition) {
+	if a.node.TimeUnconfirmed() {
+		all = append(all, health.New("clock.unconfirmed"))
 	}
-	return []health.Condition{health.New("clock.unconfirmed")}
+	if ahead := a.node.TimeAhead().Round(time.Second); ahead > 0 {
+		all = append(all, health.New("clock.slowed", "duration", ahead))
+	}
+	return all
 }
 
 // referenceRangeConditions says that --reference-range is not in force, which its operator would not expect.

@@ -39,6 +39,7 @@ var table = []Row{
 
 	// Its machine.
 	row("disk-slow", Warning, Node, "node.disk-slow"),
+	row("clock-corrected", Note, Node, "clock.slowed"),
 	row("clock-unconfirmed", Warning, Node, "clock.unconfirmed"),
 	row("clock-wrong", Warning, Node, "clock.off", "clock.stopped"),
 	row("disk-nearly-full", Warning, Node, "advice.disk"),

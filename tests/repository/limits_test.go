@@ -96,7 +96,8 @@ var limitSources = map[string]string{
 	"calls in the core at once":             "internal/agent/config Flag.CoreSeats cluster/gate CeilingMax",
 	"time for the core to answer a payment": "internal/agent/config Flag.CoreLimit cluster CoreLimitMax",
 	"time without a leader":                 "cluster LeaderlessMax",
-	"difference between the leader's clock and the journal's time": "cluster ClockDeviationMax",
+	"difference between the leader's clock and the journal's time":  "cluster ClockDeviationMax",
+	"correction of the journal's time by most coordinators' clocks": "cluster correctionMax",
 
 	"coordinators":                                       "cluster/journal Limits.Coordinators cluster/replica VotersMax",
 	"followers and workers of one leader":                "cluster GuestsMax",

@@ -11,7 +11,7 @@ import (
 	"netbank/internal/banktest"
 )
 
-// Rule 7: a clock that jumps stops new grants, says what to do, and goes on once it is right or an operator has
+// Rule 7: a clock that jumps far stops new grants, says what to do, and goes on once it is right or an operator has
 // accepted it.
 func TestRule7_AWrongClockStopsGrantsUntilItIsRightOrAccepted(t *testing.T) {
 	inProcess(t, func(t banktest.Machine) {
@@ -32,12 +32,25 @@ func TestRule7_AWrongClockStopsGrantsUntilItIsRightOrAccepted(t *testing.T) {
 			}
 		}
 		r.customersPay("clock right", 2)
-		set("8s")
+		runsSlower := func() bool { return strings.Contains(r.Operate(0, []string{"status"}), "runs slower") }
+		set("-20s")
+		r.Await("the journal to run slower", runsSlower, r.Node)
+		r.customersPay("clock stepped back", 2)
+		set("0s")
+		r.Await("the journal to be right again", func() bool { return !runsSlower() }, r.Node)
+		r.customersPay("clock stepped forward", 2)
+		set("40s")
 		stopped("ahead of")
 		set("0s")
 		r.Await("the clock to be right again", func() bool { return r.Answers(ready) }, r.Node)
 		r.customersPay("clock right again", 2)
-		set("-8s")
+		// The journal's time goes ahead with a clock that is wrong at a start, and stays there once the clock is right.
+		r.Node.Kill()
+		set("24h")
+		r.Node = r.Launch()
+		r.Await("the bank to believe the clock", func() bool { return r.Answers(ready) }, r.Node)
+		r.Await("the journal to take its time", func() bool { _, err := r.Partner.Keys(); return err == nil }, r.Node)
+		set("0s")
 		stopped("behind")
 		r.Node.Kill()
 		r.Node = r.Launch()
@@ -45,19 +58,6 @@ func TestRule7_AWrongClockStopsGrantsUntilItIsRightOrAccepted(t *testing.T) {
 		r.Await("the clock to be noticed at the start", func() bool { return strings.Contains(r.text(ready), "[-]clock failed") }, r.Node)
 		r.Node.Kill()
 		r.Flags = append(r.Flags, "--accept-clock")
-		r.Start()
-		r.Await("partners to be served", func() bool { _, err := r.Partner.Keys(); return err == nil }, r.Node)
-		r.customersPay("clock accepted", 2)
-		// The journal's time goes ahead with a clock that is wrong at a start, and stays there once the clock is right.
-		accepting := r.Flags
-		r.Node.Kill()
-		set("24h")
-		r.Flags = accepting[:len(accepting)-1]
-		r.Node = r.Launch()
-		r.Await("the bank to believe the clock", func() bool { return r.Answers(ready) }, r.Node)
-		r.Node.Kill()
-		set("0s")
-		r.Flags = accepting
 		r.Start()
 		r.Await("partners to be served", func() bool { _, err := r.Partner.Keys(); return err == nil }, r.Node)
 		r.customersPay("journal a day ahead", 2)

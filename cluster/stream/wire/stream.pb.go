@@ -1276,8 +1276,8 @@ type Go struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
-	SentUs        int64                  `protobuf:"varint,3,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`            // sent_us of the Call that the leader counts from
-	GoodForUs     int64                  `protobuf:"varint,4,opt,name=good_for_us,json=goodForUs,proto3" json:"good_for_us,omitempty"` // how long after sent_us it may be sent: the call's wait at the leader, plus send-by
+	SentUs        int64                  `protobuf:"varint,3,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`            // sent_us of the Call or Heartbeat that the leader counts from
+	GoodForUs     int64                  `protobuf:"varint,4,opt,name=good_for_us,json=goodForUs,proto3" json:"good_for_us,omitempty"` // how long after sent_us it may be sent: from that message's arrival to the grant, plus send-by
 	Payment       *Payment               `protobuf:"bytes,5,opt,name=payment,proto3" json:"payment,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1884,12 +1884,17 @@ type Heartbeat struct {
 	SignIns    float64 `protobuf:"fixed64,9,opt,name=sign_ins,json=signIns,proto3" json:"sign_ins,omitempty"` // passwords that the sender can check per second; 0 if unknown. Only to the leader
 	// Only from the leader: how far the clocks of the machines are ahead of the journal's time, as an operator has
 	// accepted.
-	AcceptedOffMs   int64         `protobuf:"zigzag64,10,opt,name=accepted_off_ms,json=acceptedOffMs,proto3" json:"accepted_off_ms,omitempty"`
-	TimeUnconfirmed bool          `protobuf:"varint,23,opt,name=time_unconfirmed,json=timeUnconfirmed,proto3" json:"time_unconfirmed,omitempty"` // only from the leader: no majority of clocks has shown the journal's time since the cold start
-	Attendance      *Attendance   `protobuf:"bytes,11,opt,name=attendance,proto3" json:"attendance,omitempty"`                                   // only to the leader, once a second while there is a line
-	LaneAttendance  []*Attendance `protobuf:"bytes,24,rep,name=lane_attendance,json=laneAttendance,proto3" json:"lane_attendance,omitempty"`     // instead of attendance, for the longest lanes of a fair line
-	// Only from a worker with a cache, to the node that it reads at: when this was sent, by the sender's own clock. The first
-	// one subscribes to Touched, and each is answered by one.
+	AcceptedOffMs   int64 `protobuf:"zigzag64,10,opt,name=accepted_off_ms,json=acceptedOffMs,proto3" json:"accepted_off_ms,omitempty"`
+	TimeUnconfirmed bool  `protobuf:"varint,23,opt,name=time_unconfirmed,json=timeUnconfirmed,proto3" json:"time_unconfirmed,omitempty"` // only from the leader: no majority of clocks has shown the journal's time since the cold start
+	// Only from the leader, about corrections: how much of stamp_ms the journal has yet to lose by running slower, and the sum
+	// of the recent ones.
+	AheadMs        int64         `protobuf:"varint,25,opt,name=ahead_ms,json=aheadMs,proto3" json:"ahead_ms,omitempty"`
+	CorrectionsMs  int64         `protobuf:"zigzag64,26,opt,name=corrections_ms,json=correctionsMs,proto3" json:"corrections_ms,omitempty"`
+	EchoUs         int64         `protobuf:"varint,27,opt,name=echo_us,json=echoUs,proto3" json:"echo_us,omitempty"`                        // only from the leader: what the receiver's clock of sent_us showed at least, when stamp_ms was taken
+	Attendance     *Attendance   `protobuf:"bytes,11,opt,name=attendance,proto3" json:"attendance,omitempty"`                               // only to the leader, once a second while there is a line
+	LaneAttendance []*Attendance `protobuf:"bytes,24,rep,name=lane_attendance,json=laneAttendance,proto3" json:"lane_attendance,omitempty"` // instead of attendance, for the longest lanes of a fair line
+	// When this was sent, by the sender's own clock: to the leader, and from a worker with a cache to the node that it reads at.
+	// There the first one subscribes to Touched, and each is answered by one.
 	SentUs        int64       `protobuf:"varint,20,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`
 	GrantAges     []*GrantAge `protobuf:"bytes,21,rep,name=grant_ages,json=grantAges,proto3" json:"grant_ages,omitempty"` // only between the leader and another coordinator, in both directions
 	Steps         *Steps      `protobuf:"bytes,22,opt,name=steps,proto3" json:"steps,omitempty"`                          // only to the leader
@@ -2009,6 +2014,27 @@ func (x *Heartbeat) GetTimeUnconfirmed() bool {
 		return x.TimeUnconfirmed
 	}
 	return false
+}
+
+func (x *Heartbeat) GetAheadMs() int64 {
+	if x != nil {
+		return x.AheadMs
+	}
+	return 0
+}
+
+func (x *Heartbeat) GetCorrectionsMs() int64 {
+	if x != nil {
+		return x.CorrectionsMs
+	}
+	return 0
+}
+
+func (x *Heartbeat) GetEchoUs() int64 {
+	if x != nil {
+		return x.EchoUs
+	}
+	return 0
 }
 
 func (x *Heartbeat) GetAttendance() *Attendance {
@@ -5683,7 +5709,7 @@ const file_stream_proto_rawDesc = "" +
 	"\x05turns\x18\b \x03(\v2\x14.netbank.stream.TurnR\x05turns\"9\n" +
 	"\x04Turn\x12\x16\n" +
 	"\x06places\x18\x01 \x01(\rR\x06places\x12\x19\n" +
-	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\x8b\x05\n" +
+	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\xe6\x05\n" +
 	"\tHeartbeat\x12.\n" +
 	"\x06health\x18\x1e \x01(\v2\x16.netbank.stream.HealthR\x06health\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -5699,7 +5725,10 @@ const file_stream_proto_rawDesc = "" +
 	"\bsign_ins\x18\t \x01(\x01R\asignIns\x12&\n" +
 	"\x0faccepted_off_ms\x18\n" +
 	" \x01(\x12R\racceptedOffMs\x12)\n" +
-	"\x10time_unconfirmed\x18\x17 \x01(\bR\x0ftimeUnconfirmed\x12:\n" +
+	"\x10time_unconfirmed\x18\x17 \x01(\bR\x0ftimeUnconfirmed\x12\x19\n" +
+	"\bahead_ms\x18\x19 \x01(\x03R\aaheadMs\x12%\n" +
+	"\x0ecorrections_ms\x18\x1a \x01(\x12R\rcorrectionsMs\x12\x17\n" +
+	"\aecho_us\x18\x1b \x01(\x03R\x06echoUs\x12:\n" +
 	"\n" +
 	"attendance\x18\v \x01(\v2\x1a.netbank.stream.AttendanceR\n" +
 	"attendance\x12C\n" +

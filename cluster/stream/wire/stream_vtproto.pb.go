@@ -1549,6 +1549,27 @@ func (m *Heartbeat) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xf2
 	}
+	if m.EchoUs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EchoUs))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xd8
+	}
+	if m.CorrectionsMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64((uint64(m.CorrectionsMs)<<1)^uint64((m.CorrectionsMs>>63))))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xd0
+	}
+	if m.AheadMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.AheadMs))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xc8
+	}
 	if len(m.LaneAttendance) > 0 {
 		for iNdEx := len(m.LaneAttendance) - 1; iNdEx >= 0; iNdEx-- {
 			size, err := m.LaneAttendance[iNdEx].MarshalToSizedBufferVT(dAtA[:i])
@@ -5623,6 +5644,15 @@ func (m *Heartbeat) SizeVT() (n int) {
 			l = e.SizeVT()
 			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
+	}
+	if m.AheadMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.AheadMs))
+	}
+	if m.CorrectionsMs != 0 {
+		n += 2 + protohelpers.SizeOfZigzag(uint64(m.CorrectionsMs))
+	}
+	if m.EchoUs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.EchoUs))
 	}
 	if m.Health != nil {
 		l = m.Health.SizeVT()
@@ -10874,6 +10904,65 @@ func (m *Heartbeat) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 25:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field AheadMs", wireType)
+			}
+			m.AheadMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.AheadMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 26:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CorrectionsMs", wireType)
+			}
+			var v uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			v = (v >> 1) ^ uint64((int64(v&1)<<63)>>63)
+			m.CorrectionsMs = int64(v)
+		case 27:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field EchoUs", wireType)
+			}
+			m.EchoUs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.EchoUs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		case 30:
 			if wireType != 2 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Health", wireType)

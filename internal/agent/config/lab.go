@@ -24,6 +24,8 @@ type Lab struct {
 	WorkerAway time.Duration
 	Wall       func() time.Time        // a clock that may be wrong; nil: time.Now
 	Operator   map[string]http.Handler // further pages of the operator's port
+	// Drift is cluster.Config.Drift.
+	Drift func(time.Time) time.Duration
 	// Core, if set, wraps the connection to the core.
 	Core func(cluster.Core) cluster.Core
 	// Partner, if set, changes the configuration of the partner API.
