@@ -100,7 +100,7 @@ chaos-sample:
 	@$(MAKE) --no-print-directory chaos SECONDS=45 SEED=11
 
 chaos-sick-sample:
-	@$(MAKE) --no-print-directory chaos-sick SICK=slow-disk@leader,closed-in@follower,closed-log@leader,slow-names@worker,wrong-clock@leader
+	@$(MAKE) --no-print-directory chaos-sick SICK=slow-disk@leader,closed-in@follower,closed-log@leader,slow-names@worker,wrong-clock@leader,paused-stepped@all
 
 test-extra: go-version
 	$(call stage,needs build format)

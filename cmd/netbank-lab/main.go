@@ -164,6 +164,7 @@ type labBank struct {
 	Admission     string  `help:"on, or off to send every confirmation to the core at once." enum:"on,off" default:"on"`
 	DemoFile      string  `help:"File with the customers whose codes the demo phone shows." type:"path"`
 	ClockFile     string  `help:"File with the error of the bank's clock, such as 8s; it can be changed at any time." type:"path"`
+	DriftFile     string  `help:"File with the simulated pauses and slews of both of the bank's clocks, as chaos writes it." type:"path"`
 	SyncFile      string  `help:"File with a simulated delay of each sync of the journal's log, such as 700ms; it can be changed at any time." type:"path"`
 	DiskShort     bool    `help:"Pretend that only a twentieth of the disk is free."`
 	NameServer    string  `help:"Address of the name server (UDP) to ask instead of this machine's."`
@@ -181,6 +182,11 @@ func (b *labBank) Run() error {
 	}
 	if b.ClockFile != "" {
 		b.Lab.Wall = lab.WrongClock(b.ClockFile)
+	}
+	if b.DriftFile != "" {
+		drift := &lab.Drift{File: b.DriftFile}
+		b.Lab.Wall = drift.Wall(lab.WrongClock(b.ClockFile))
+		b.Lab.Drift = drift.Monotonic
 	}
 	if b.SyncFile != "" {
 		b.Lab.SyncDelay = lab.DurationIn(b.SyncFile)

@@ -53,7 +53,7 @@
 //
 // Each coordinator's data directory is a small file system in a file, mounted for the run: it can be filled, and
 // frozen, so that writes wait as on a disk that does not answer. That needs the superuser; without, these faults are
-// left out, and the run says so. The clock is the lab bank's own. Between nodes there are links of this process on the
+// left out, and the run says so. Both clocks are the lab bank's own; its timers keep real time. Between nodes there are links of this process on the
 // loopback (links.go), which stop and delay each direction on its own and lose nothing; or, by --network namespaces,
 // namespaces of the kernel with an address for each node (namespaces_linux.go), in which packets are lost for real and
 // connections are left hanging. The first need no rights. The second need the superuser and iproute2, and can delay

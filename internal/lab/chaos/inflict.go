@@ -119,6 +119,11 @@ func (r *rig) do(s Step) (undo func() error, err error) {
 		return n.disk.thaw, n.disk.freeze()
 	case ClockStep:
 		return func() error { return n.putClock(0) }, n.putClock(s.By)
+	case ClockPause:
+		return n.resumeMachine, n.pauseMachine(s.For)
+	case ClockSlew:
+		_, err := n.drift.slew(s.By.Seconds()/s.For.Seconds(), s.For)
+		return n.drift.stepRight, err
 	case Cut:
 		var others []int
 		for other := range len(r.nodes) + 1 { // 0: connections that nobody is known to have opened
@@ -204,7 +209,7 @@ func (r *rig) heal() {
 			_ = n.disk.free()
 		}
 		_ = n.putClock(0)
-		n.signal(syscall.SIGCONT)
+		_ = n.resumeMachine()
 		n.Hold(false)
 	}
 	r.core.Hold(false)

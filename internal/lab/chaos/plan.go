@@ -25,6 +25,8 @@ const (
 	DiskFull   Fault = "disk-full"   //
 	DiskStall  Fault = "disk-stall"  // writes wait
 	ClockStep  Fault = "clock-step"  // the node's clock is off, and right again when the time is over
+	ClockPause Fault = "clock-pause" // like Pause, but both clocks stand still; then the wall clock is stepped right
+	ClockSlew  Fault = "clock-slew"  // both clocks run 8 % fast or slow; then the wall clock is stepped right
 	Cut        Fault = "cut"         // no bytes between a node and the others
 	CutLeader  Fault = "cut-leader"  // no bytes between a node and whoever leads
 	OneWay     Fault = "one-way"     // no bytes from a node to another one
@@ -37,7 +39,7 @@ const (
 func Faults() []Fault {
 	return []Fault{
 		Kill, Pause, KillCore, CoreLoses, CoreTwice, CoreSlow, CoreFrozen, CoreAway, DiskFull, DiskStall, ClockStep, Cut, OneWay, Delay, HandOver,
-		CutLeader, Replace,
+		CutLeader, Replace, ClockPause, ClockSlew,
 	}
 }
 
@@ -94,7 +96,7 @@ type Step struct {
 	Fault   Fault
 	Node    int           // 0: it is the core's, or the leader's
 	To      int           // of OneWay
-	By      time.Duration // of ClockStep and Delay
+	By      time.Duration // of ClockStep, ClockSlew and Delay
 }
 
 // String describes the step in one line.
@@ -153,7 +155,7 @@ func (s Step) about() string { return fmt.Sprint(s.subject(), s.Node) }
 // subject returns what a fault affects.
 func (s Step) subject() string {
 	switch s.Fault {
-	case Kill, Pause, Replace:
+	case Kill, Pause, ClockPause, ClockSlew, Replace:
 		return "process"
 	case KillCore, CoreLoses, CoreTwice, CoreSlow, CoreFrozen, CoreAway:
 		return "core"
@@ -173,7 +175,7 @@ func draw(r *rand.Rand, f Fault, nodes, coordinators int) Step {
 	switch f {
 	case Kill:
 		s.For = span(0, 2*time.Second)
-	case Pause:
+	case Pause, ClockPause:
 		s.For = span(100*time.Millisecond, forMax)
 	case KillCore:
 		s.Node, s.For = 0, span(0, time.Second)
@@ -185,6 +187,9 @@ func draw(r *rand.Rand, f Fault, nodes, coordinators int) Step {
 		s.Node, s.For = 1+r.IntN(coordinators), span(50*time.Millisecond, 5*time.Second)
 	case ClockStep:
 		s.For, s.By = span(500*time.Millisecond, 4*time.Second), span(-8*time.Second, 8*time.Second)
+	case ClockSlew:
+		s.For = span(2*time.Second, forMax)
+		s.By = (s.For / slewTimes).Truncate(time.Millisecond) * time.Duration(2*r.IntN(2)-1)
 	case Cut, CutLeader:
 		s.For = span(100*time.Millisecond, forMax)
 	case OneWay:

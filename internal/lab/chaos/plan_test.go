@@ -86,7 +86,7 @@ func TestAPlanKeepsToItsShape(t *testing.T) {
 	f(Shape{Coordinators: 3, Disks: true, Delays: true}, noWorker...)
 	f(Shape{Coordinators: 3, Only: []Fault{Cut, Delay}}, Cut)
 	f(Shape{Coordinators: 1, Workers: 1, Only: []Fault{Cut, HandOver, Replace}}, Cut, Replace)
-	f(Shape{Coordinators: 1}, Kill, Pause, KillCore, CoreLoses, CoreTwice, CoreSlow, CoreFrozen, CoreAway, ClockStep)
+	f(Shape{Coordinators: 1}, Kill, Pause, KillCore, CoreLoses, CoreTwice, CoreSlow, CoreFrozen, CoreAway, ClockStep, ClockPause, ClockSlew)
 	f(Shape{Coordinators: 1, Disks: true, Only: []Fault{DiskFull, Cut}}, DiskFull)
 	f(Shape{Coordinators: 1, Only: []Fault{Cut}})
 }

@@ -64,7 +64,8 @@ type node struct {
 	demo   *demo.Demo    // how clients reach this node
 	ready  string        // URL that answers 200 when it can be used
 	clock  string        // file of its wrong clock
-	disk   *disk         // nil: it shares the machine's
+	drift  drift
+	disk   *disk // nil: it shares the machine's
 }
 
 // newRig prepares a bank and starts nothing.
@@ -142,7 +143,9 @@ func (r *rig) devAt(m *harness.Node) *lab.Dev {
 // add prepares a node of the bank.
 func (r *rig) add(m *harness.Node, flags []string) (err error) {
 	d, clock := r.devAt(m), m.Dir+".clock"
-	n := r.newNode(m.Name, slices.Concat(d.NodeArgs(m), flags, r.flags, []string{"--clock-file", clock}))
+	driftFile := m.Dir + ".drift"
+	n := r.newNode(m.Name, slices.Concat(d.NodeArgs(m), flags, r.flags, []string{"--clock-file", clock, "--drift-file", driftFile}))
+	n.drift.file = driftFile
 	n.member, n.number, n.ready, n.clock = m, len(r.nodes)+1, m.ReadyURL(), clock
 	r.nodes, r.cluster.Nodes = append(r.nodes, n), append(r.cluster.Nodes, m)
 	if _, err := d.WriteDemo(); err != nil {
@@ -322,9 +325,11 @@ func (n *node) signal(s syscall.Signal) {
 // putClock sets the error of a node's clock.
 func (n *node) putClock(off time.Duration) error { return putDuration(n.clock, off) }
 
-// putDuration replaces a file that a node may be reading.
-func putDuration(file string, d time.Duration) error {
-	if err := os.WriteFile(file+".new", []byte(d.String()), 0o600); err != nil {
+func putDuration(file string, d time.Duration) error { return replaceFile(file, []byte(d.String())) }
+
+// replaceFile replaces a file that a node may be reading.
+func replaceFile(file string, text []byte) error {
+	if err := os.WriteFile(file+".new", text, 0o600); err != nil {
 		return fmt.Errorf("chaos: %w", err)
 	}
 	return os.Rename(file+".new", file)

@@ -60,7 +60,7 @@ func (c *Command) runSick(ctx context.Context, cases []sickCase) error {
 		one := *c
 		one.DataDir = filepath.Join(c.DataDir, fmt.Sprintf("%d-%s", i+1, s.fault))
 		one.Workers = 1
-		if s.role == atAll && s.fault != hardDay {
+		if s.role == asControl && s.fault != hardDay {
 			one.Workers = 0
 		}
 		if !slices.Contains([]Fault{closedIn, closedOut, wrongClock, hardDay}, s.fault) {

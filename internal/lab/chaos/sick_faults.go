@@ -18,16 +18,19 @@ import (
 
 // The faults that last, and the two controls.
 const (
-	slowDisk    Fault = "slow-disk"
-	closedIn    Fault = "closed-in"
-	closedOut   Fault = "closed-out"
-	blockedLog  Fault = "blocked-log"
-	closedLog   Fault = "closed-log"
-	slowNames   Fault = "slow-names"
-	silentNames Fault = "silent-names"
-	wrongClock  Fault = "wrong-clock"
-	slowDisks   Fault = "slow-disks"
-	tenfoldRush Fault = "rush"
+	slowDisk      Fault = "slow-disk"
+	closedIn      Fault = "closed-in"
+	closedOut     Fault = "closed-out"
+	blockedLog    Fault = "blocked-log"
+	closedLog     Fault = "closed-log"
+	slowNames     Fault = "slow-names"
+	silentNames   Fault = "silent-names"
+	wrongClock    Fault = "wrong-clock"
+	pausedSlewed  Fault = "paused-slewed"
+	pausedStepped Fault = "paused-stepped"
+	clocksBack    Fault = "clocks-back"
+	slowDisks     Fault = "slow-disks"
+	tenfoldRush   Fault = "rush"
 )
 
 // The role of the sick node when its fault begins.
@@ -35,7 +38,8 @@ const (
 	atLeader   = "leader"
 	atFollower = "follower"
 	atWorker   = "worker"
-	atAll      = "" // a control
+	atAll      = "all"
+	asControl  = "" // at all nodes, and no payment needs to succeed
 )
 
 // sickness is a kind of lasting fault.
@@ -43,7 +47,7 @@ type sickness struct {
 	fault Fault
 	roles []string
 	times []time.Duration // those of --sick all; the first is the default
-	codes []health.Code   // status must show one of them for the node
+	codes []health.Code   // status must show one of them for the node, if there are any
 }
 
 var (
@@ -60,15 +64,18 @@ var (
 		{slowNames, anyRole, untimed, []health.Code{"name-server-slow"}},
 		{silentNames, anyRole, untimed, []health.Code{"name-server-slow"}},
 		{wrongClock, anyRole, []time.Duration{8 * time.Hour, 120 * time.Hour, -8 * time.Hour}, []health.Code{"clock-wrong"}},
-		{slowDisks, []string{atAll}, []time.Duration{300 * time.Millisecond}, nil},
-		{tenfoldRush, []string{atAll}, untimed, nil},
+		{pausedSlewed, anyRole, []time.Duration{7 * time.Second}, []health.Code{"clock-wrong"}},
+		{pausedStepped, []string{atAll}, []time.Duration{7 * time.Second}, nil},
+		{clocksBack, []string{atAll}, []time.Duration{20 * time.Second}, []health.Code{"clock-corrected"}},
+		{slowDisks, []string{asControl}, []time.Duration{300 * time.Millisecond}, nil},
+		{tenfoldRush, []string{asControl}, untimed, nil},
 	}
 )
 
 // sickCase is one run of --sick.
 type sickCase struct {
 	sickness
-	by   time.Duration // the delay of a sync, or the error of a clock
+	by   time.Duration // the delay of a sync, the error of a clock, or the length of a pause
 	role string
 }
 
@@ -150,6 +157,12 @@ func (t *trial) sicken(ctx context.Context, s sickCase, n, leader *sickNode) err
 		return errors.Join(n.logReader.Close(), restart(ctx, t.rig.core))
 	case wrongClock:
 		return t.startCold(ctx, n, leader)
+	case pausedSlewed:
+		return t.pauseAndSlew(ctx, n.node, s.by)
+	case pausedStepped:
+		return t.pauseAndStep(ctx, s.by)
+	case clocksBack:
+		return t.putClocks(-s.by)
 	}
 	return nil
 }

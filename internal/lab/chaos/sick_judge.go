@@ -130,7 +130,7 @@ func (t *trial) judge() error {
 	}
 	require(paid > 0, "nothing settled")
 	require(seen.blame == "" || t.fault == tenfoldRush, "status blames the core: %s", seen.blame)
-	if t.role == atAll {
+	if t.role == asControl {
 		require(seen.handovers <= handoversMax, "more than %d handover", handoversMax)
 		require(unsent == 0, "all nodes were unready at once")
 		return errors.Join(broken...)
@@ -145,7 +145,7 @@ func (t *trial) judge() error {
 	if seen.named {
 		say("  status shows %v for node %d, after %.1f s", seen.conditions, seen.sick, seen.namedFrom.Seconds())
 	}
-	require(seen.named, "status shows %v for node %d, and none of %v", seen.conditions, seen.sick, t.codes)
-	require(t.role == atLeader || seen.handovers == 0, "a healthy leader was unseated")
+	require(seen.named || t.codes == nil, "status shows %v for node %d, and none of %v", seen.conditions, seen.sick, t.codes)
+	require(t.role == atLeader || t.fault == pausedStepped || seen.handovers == 0, "a healthy leader was unseated")
 	return errors.Join(broken...)
 }

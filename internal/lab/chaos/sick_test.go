@@ -20,6 +20,7 @@ func TestSickCasesAreParsedOrRefused(t *testing.T) {
 	}
 	f("slow-disk@leader", "[slow-disk=700ms@leader]")
 	f("wrong-clock=-1h@worker", "[wrong-clock=-1h0m0s@worker]")
+	f("clocks-back@all", "[clocks-back=20s@all]")
 	f("rush", "[rush]")
 	f("rush@leader", "[]")
 	f("slow-disk@worker", "[]")
