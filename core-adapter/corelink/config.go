@@ -76,6 +76,8 @@ type Config struct {
 
 	// Dial replaces TCP and TLS, for a core in the same process. nil means a connection to Addr.
 	Dial func(context.Context) (net.Conn, error)
+
+	recorded bool // see Recorded
 }
 
 // Credentials secure a connection with TLS. They may change from one connection to the next.

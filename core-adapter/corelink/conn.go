@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"runtime"
-	"slices"
 	"strings"
 	"time"
 
@@ -26,8 +25,10 @@ type conn struct {
 	nc   net.Conn
 	r    *bufio.Reader
 
-	wake chan struct{} // capacity 1: the queue is no longer empty
-	gone chan struct{} // closed by shut
+	wake     chan struct{} // capacity 1: the queue is no longer empty
+	check    chan struct{} // capacity 1: an echo is to check the session
+	draining chan struct{} // capacity 1: the session has ended, or a call after that
+	gone     chan struct{} // closed by shut
 
 	// Link.mu guards the fields below.
 	queue    []*call // not yet claimed by the writer
@@ -36,33 +37,64 @@ type conn struct {
 	down     bool
 	why      error
 	lastRead time.Time
-	mute     bool  // a call was given up here, and nothing has been read since it was written
-	echo     *call // the newest echo, until it is answered
-	echoed   time.Time
+	mute     bool      // a call was given up here, and nothing has been read since it was written
+	echo     *call     // the newest echo, until it is answered
+	echoed   time.Time // when silence last caused an echo
+
+	ended      error     // why the session has ended; nil while it lasts
+	echoCounts bool      // the core approves echoes, so a refusal ends the session
+	checked    time.Time // when the session began, or the time of its newest check, which may lie ahead
 }
 
-func (k *conn) wakeUp() {
+func (k *conn) wakeUp() { signal(k.wake) }
+
+// signal gives a channel of capacity 1 a token, unless it has one.
+func signal(c chan<- struct{}) {
 	select {
-	case k.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
 
-// keepConnected keeps one of the link's connections up until the link is closed. place is its number, for the log.
+// sleep waits for d. It returns false early if stop is closed.
+func sleep(d time.Duration, stop <-chan struct{}) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-stop:
+		return false
+	}
+}
+
+// keepConnected keeps one of the link's connections up and signed on until the link is closed. place is its number, for the log.
 func (l *Link) keepConnected(place int) {
 	t := l.cfg.Timeouts
 	backoff := t.BackoffMin
 	var lines quota
 	said := "nothing" // the log's last word on this place: why it has no connection; empty: it has one
+	var k *conn       // nil: there is no connection
 	for {
 		began := time.Now()
-		k, err := l.connect()
-		if err == nil {
-			if said != "" {
-				l.cfg.Logger.Info("connected to the core", "core", l.cfg.Addr, "place", place)
-				said = ""
+		var err error
+		var usable bool
+		if k == nil {
+			k, err = l.connect()
+			usable = err == nil
+		} else {
+			usable = k.signOnAgain(min(backoff, probationMax))
+		}
+		if usable && said != "" {
+			l.cfg.Logger.Info("connected to the core", "core", l.cfg.Addr, "place", place)
+			said = ""
+		}
+		event := "the connection to the core was lost; connecting again"
+		if k != nil {
+			var lost bool
+			if lost, err = k.awaitEnd(); lost {
+				k = nil
+			} else {
+				event = "the core has ended the session; signing on again"
 			}
-			err = l.serve(k)
 		}
 		if l.ctx.Err() != nil {
 			return
@@ -70,24 +102,20 @@ func (l *Link) keepConnected(place int) {
 		// Log each new reason once, not every second while a core stays away, nor each time if it accepts connections and ends
 		// them.
 		if why := err.Error(); why != said && lines.left() {
-			l.cfg.Logger.Warn("the connection to the core was lost; connecting again", "core", l.cfg.Addr, "place", place, "reason", why)
+			l.cfg.Logger.Warn(event, "core", l.cfg.Addr, "place", place, "reason", why)
 			said = why
 		}
 		if time.Since(began) > t.BackoffMax { // the connection was of use
 			backoff = t.BackoffMin
 		}
-		pause := time.NewTimer(backoff/2 + rand.N(backoff/2+1))
-		select {
-		case <-pause.C:
-		case <-l.ctx.Done():
-			pause.Stop()
+		if !sleep(backoff/2+rand.N(backoff/2+1), l.ctx.Done()) {
 			return
 		}
 		backoff = min(2*backoff, t.BackoffMax)
 	}
 }
 
-// connect dials and signs on, within Timeouts.Connect.
+// connect dials and signs on, within Timeouts.Connect, and starts the connection.
 func (l *Link) connect() (*conn, error) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.cfg.Timeouts.Connect)
 	defer cancel()
@@ -98,22 +126,15 @@ func (l *Link) connect() (*conn, error) {
 		err = fmt.Errorf("%w; the core refuses this node's certificate, or the lack of one: name one that it accepts with --core-cert and --core-key", err)
 	}
 	if err != nil {
-		l.trouble = strings.TrimPrefix(err.Error(), "corelink: ")
+		l.setTrouble(err)
 		l.stats.ConnectFailed++
 		if errors.Is(err, iso8583.ErrFormat) {
 			l.stats.BadInput++
 		}
 		return nil, err
 	}
-	l.trouble = ""
-	l.stats.Connected++
-	k.lastRead = time.Now()
-	if l.up = append(l.up, k); len(l.up) == 1 {
-		l.turn()
-	}
-	close(l.upping)
-	l.upping = make(chan struct{})
-	l.admit()
+	k.putInUse()
+	l.wg.Go(k.serve)
 	return k, nil
 }
 
@@ -122,7 +143,10 @@ func (l *Link) dialAndSignOn(ctx context.Context) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &conn{link: l, nc: nc, r: bufio.NewReaderSize(nc, readBuffer), wake: make(chan struct{}, 1), gone: make(chan struct{})}
+	k := &conn{
+		link: l, nc: nc, r: bufio.NewReaderSize(nc, readBuffer),
+		wake: make(chan struct{}, 1), check: make(chan struct{}, 1), draining: make(chan struct{}, 1), gone: make(chan struct{}),
+	}
 	stop := context.AfterFunc(ctx, func() { nc.Close() })
 	err = k.signOn()
 	if !stop() && err == nil {
@@ -162,10 +186,14 @@ func (k *conn) signOn() error {
 				return linkError{rejection(found.Code), &CodeError{found.Code}}
 			}
 		}
+		answerable := err == nil && codec.IsCoreRequest(m.MTI())
+		if !answerable && k.passOver(b) {
+			continue
+		}
 		if err != nil {
 			return fmt.Errorf("%w: %w; if the network is well, the core may speak another dialect than %s: `netbank core check` guesses which", ErrSignOn, err, codec.Name())
 		}
-		if !codec.IsCoreRequest(m.MTI()) {
+		if !answerable {
 			break
 		}
 		if err := k.reply(&m); err != nil {
@@ -181,14 +209,14 @@ func (k *conn) signOn() error {
 		return fmt.Errorf("corelink: %w: the first message, a %v, does not answer the sign-on; it must repeat the fields of the dialect's match and check", dialect.ErrContradiction, m.MTI())
 	}
 	if a.Word != coreadapter.Approved {
-		return fmt.Errorf("corelink: the core refused the sign-on: %w", a.Err)
+		return refusedSignOn(a.Err)
 	}
 	return nil
 }
 
-// serve runs a connection until it is lost, and returns the reason.
-func (l *Link) serve(k *conn) error {
-	stop := context.AfterFunc(l.ctx, func() { k.shut(ErrClosed) })
+// serve runs a connection until it is lost.
+func (k *conn) serve() {
+	stop := context.AfterFunc(k.link.ctx, func() { k.shut(ErrClosed) })
 	defer stop()
 	read := make(chan struct{})
 	go func() {
@@ -197,7 +225,6 @@ func (l *Link) serve(k *conn) error {
 	}()
 	k.shut(k.writeAll())
 	<-read
-	return k.why // set once, before gone was closed
 }
 
 // shut takes the connection out of use. Only the first call has an effect. No more calls are queued on it. Those that
@@ -220,11 +247,6 @@ func (k *conn) takeDown(why error) {
 	l := k.link
 	k.down, k.why = true, why
 	close(k.gone)
-	if at := slices.Index(l.up, k); at >= 0 {
-		if l.up = slices.Delete(l.up, at, at+1); len(l.up) == 0 {
-			l.turn()
-		}
-	}
 	l.stats.Lost++
 	if errors.Is(why, iso8583.ErrFormat) {
 		l.stats.BadInput++
@@ -234,20 +256,7 @@ func (k *conn) takeDown(why error) {
 	if l.closed {
 		lost = ErrClosed
 	}
-	queued := k.queue
-	k.queue = nil
-	held := 0
-	for _, c := range queued {
-		c.conn = nil
-		k.inFlight--
-		switch {
-		case l.closed || c.Operation == dialect.Echo:
-			l.end(c, notSent(lost))
-		case !l.enqueue(c):
-			l.hold(c, held) // before those that came later
-			held++
-		}
-	}
+	k.withdraw(lost)
 	for _, c := range l.calls {
 		if c.conn == k {
 			l.giveUp(c, lost)
@@ -283,6 +292,10 @@ func (k *conn) writeAll() error {
 				return err
 			}
 			silence.Reset(next)
+		case <-k.check:
+			if _, err := k.sendEcho(); err != nil {
+				return err
+			}
 		case <-k.gone:
 			return nil
 		}
@@ -326,8 +339,11 @@ func (k *conn) keepEcho() (time.Duration, error) {
 	silent := time.Since(k.lastRead)
 	waiting := k.echoed.After(k.lastRead)
 	since := time.Since(k.echoed)
+	ended := k.ended != nil
 	l.mu.Unlock()
 	switch {
+	case ended: // its calls have their deadlines, and so has the next sign-on
+		return t.EchoAnswer, nil
 	case waiting && since >= t.EchoAnswer:
 		return 0, fmt.Errorf("corelink: the core was silent for %v and did not answer an echo within %v", silent.Round(time.Millisecond), t.EchoAnswer)
 	case waiting:
@@ -335,23 +351,53 @@ func (k *conn) keepEcho() (time.Duration, error) {
 	case silent < t.EchoAfter:
 		return t.EchoAfter - silent, nil
 	}
-	c, err := l.networkCall(dialect.Echo)
+	now := time.Now()
+	sent, err := k.sendEcho()
+	if sent {
+		l.mu.Lock()
+		k.echoed = now
+		l.mu.Unlock()
+	}
+	return t.EchoAnswer, err
+}
+
+// sendEcho queues an echo for whose answer nobody waits, and reports whether it could.
+func (k *conn) sendEcho() (bool, error) {
+	c, err := k.link.networkCall(dialect.Echo)
 	if err != nil {
-		return 0, err
+		return false, err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if k.down || l.calls[c.key] != nil {
-		return t.EchoAnswer, nil
+	k.link.mu.Lock()
+	defer k.link.mu.Unlock()
+	if k.ended != nil || !k.queueOwn(c) {
+		return false, nil
 	}
+	k.dropEcho()
+	k.echo = c
+	return true, nil
+}
+
+// dropEcho gives up the newest echo if it has no answer. The caller holds Link.mu.
+func (k *conn) dropEcho() {
 	if k.echo != nil && !k.echo.ended {
-		l.giveUp(k.echo, ErrNoAnswer) // other traffic followed, but no answer to it
+		k.link.giveUp(k.echo, ErrNoAnswer)
 	}
-	k.echo, k.echoed = c, time.Now()
-	l.calls[c.key] = c
+}
+
+// queueOwn queues a network message on this very connection, and reports whether it could. The caller holds Link.mu.
+func (k *conn) queueOwn(c *call) bool {
+	if k.down || k.link.calls[c.key] != nil {
+		return false
+	}
+	k.push(c)
+	return true
+}
+
+// push enters a call in the table and queues it. The caller holds Link.mu.
+func (k *conn) push(c *call) {
+	k.link.calls[c.key] = c
 	c.conn = k
 	k.inFlight++
 	k.queue = append(k.queue, c)
 	k.wakeUp()
-	return t.EchoAnswer, nil
 }

@@ -227,11 +227,7 @@ func TestBadInputClosesTheConnectionAndLeavesItsCallsInDoubt(t *testing.T) {
 	f("a length of 65535 bytes", raw(func(b []byte) []byte { b[0], b[1] = 255, 255; return b }))
 	f("a length of 3 bytes", raw(func(b []byte) []byte { b[0], b[1] = 0, 3; return b }))
 	f("message type", raw(func(b []byte) []byte { b[3] = '7'; return b }))
-	f("a request from the core", func(p *peer, m *iso8583.Message) {
-		b, err := m.AppendTo(nil)
-		must(p.t, err)
-		p.write(b)
-	})
+	f("9200", raw(func(b []byte) []byte { copy(b[2:], "9200"); b[1] -= 30; return b[:len(b)-30] })) // a reject that names no call
 }
 
 // Some cores add a field to some of their answers, such as the reason of a refusal.

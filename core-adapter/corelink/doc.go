@@ -18,6 +18,9 @@
 //     flight there are in doubt, and the link connects again.
 //   - An answer that cannot be read or contradicts its request leaves that call in doubt, and no other.
 //   - So does a reject message, which returns a request behind a new header.
+//   - When the core signs off, or refuses an echo after it has approved others, that connection gets no more calls. Those
+//     under way finish, and then the link signs on again, with backoff.
+//   - Other requests and advices of the core than the dialect's network messages are logged, and get no answer.
 //   - No log line, error or counter contains an account number, a name or an amount.
 //
 // The package never repeats a message by itself. Whether to ask, to reverse or to wait is decided by the resolver.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -76,8 +77,11 @@ type Link struct {
 	turned  chan struct{} // capacity 1; see Turned
 	trouble string        // see Trouble
 
-	oddLines quota  // of answers that are counted as odd
-	oddSaid  string // the last reason among them
+	lastEcho echoVerdict
+
+	passedLines quota  // of the core's requests that are passed over
+	oddLines    quota  // of answers that are counted as odd
+	oddSaid     string // the last reason among them
 }
 
 var (
@@ -134,20 +138,18 @@ func (l *Link) Up() int {
 // Turned receives a token when the first connection has become usable, or the last one was lost. It is for one reader.
 func (l *Link) Turned() <-chan struct{} { return l.turned }
 
-// Trouble says why the last attempt to connect failed; empty: it succeeded.
+// Trouble says why the last attempt to connect failed, or the last session ended; empty: a sign-on has succeeded since.
 func (l *Link) Trouble() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.trouble
 }
 
+// setTrouble sets what Trouble returns. The caller holds l.mu.
+func (l *Link) setTrouble(why error) { l.trouble = strings.TrimPrefix(why.Error(), "corelink: ") }
+
 // turn gives Turned a token. The caller holds l.mu.
-func (l *Link) turn() {
-	select {
-	case l.turned <- struct{}{}:
-	default:
-	}
-}
+func (l *Link) turn() { signal(l.turned) }
 
 // WaitUp waits until a connection is usable.
 func (l *Link) WaitUp(ctx context.Context) error {
@@ -181,6 +183,11 @@ func (l *Link) Stats() Stats {
 // has ended.
 func (l *Link) exchange(ctx context.Context, c *call) {
 	l.begin(ctx, c)
+	l.await(ctx, c)
+}
+
+// await waits for a call's answer, and gives it up when ctx ends.
+func (l *Link) await(ctx context.Context, c *call) {
 	select {
 	case <-c.done:
 	case <-ctx.Done():
@@ -247,11 +254,7 @@ func (l *Link) enqueue(c *call) bool {
 	if best == nil {
 		return false
 	}
-	l.calls[c.key] = c
-	c.conn = best
-	best.inFlight++
-	best.queue = append(best.queue, c)
-	best.wakeUp()
+	best.push(c)
 	return true
 }
 
@@ -280,6 +283,9 @@ func (l *Link) end(c *call, a coreadapter.Answer) {
 				k.queue = slices.Delete(k.queue, at, at+1)
 			}
 		}
+		if k.ended != nil {
+			signal(k.draining)
+		}
 		l.admit()
 	} else if at := slices.Index(l.waiters, c); at >= 0 {
 		c.patience.Stop()
@@ -305,6 +311,9 @@ func (l *Link) giveUp(c *call, why error) {
 	l.stats.GivenUp++
 	if why == ErrNoAnswer && !c.conn.lastRead.After(c.written) {
 		c.conn.mute = true
+	}
+	if c.Operation < dialect.SignOn {
+		c.conn.doubtSession()
 	}
 	if c.stray != nil && why == ErrNoAnswer {
 		why = fmt.Errorf("%w: %w", why, unreadable(c.stray))
@@ -351,7 +360,7 @@ type quota struct {
 }
 
 const (
-	linesMax = 5                // lines about each place's losses, and about odd answers, within linesFor
+	linesMax = 5                // lines about each place's losses, about odd answers and about unknown requests, within linesFor
 	linesFor = 10 * time.Minute // see linesMax
 )
 

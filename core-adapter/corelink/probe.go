@@ -31,9 +31,11 @@ func (r *Recorder) add(to *[]byte, b []byte) {
 	*to = append(*to, b[:min(len(b), RecordedMax-len(*to))]...)
 }
 
-// Recorded returns the configuration of a link with one connection, whose bytes go to r as well.
+// Recorded returns the configuration of a link with one connection, whose bytes go to r as well. No echo checks its session, because
+// that would mix with the bytes of a call.
 func (c Config) Recorded(r *Recorder) Config {
 	dial := c.dialTCP
+	c.recorded = true
 	c.Conns, c.Dial = 1, func(ctx context.Context) (net.Conn, error) {
 		nc, err := dial(ctx)
 		if err != nil {

@@ -16,8 +16,8 @@ import (
 	"netbank/core-adapter/iso8583"
 )
 
-// moody is a core that answers, stalls, forgets, repeats itself, cuts connections and sends garbage, at random. It
-// keeps what the tests compare the link's answers with: which debits it has received, and what it answered.
+// moody is a core that answers, stalls, forgets, repeats itself, cuts connections, signs off, sends advices and sends garbage,
+// at random. It keeps what the tests compare the link's answers with: which debits it has received, and what it answered.
 type moody struct {
 	t *testing.T
 
@@ -25,6 +25,8 @@ type moody struct {
 	rnd  *rand.Rand
 	seen map[uint32]int    // complete 0200s, by STAN
 	said map[uint32]string // the core's decision for each debit, which never changes
+
+	renewed int // sign-ons on a connection whose session had ended
 }
 
 func (c *moody) intN(n int) int {
@@ -36,6 +38,7 @@ func (c *moody) intN(n int) int {
 // run is the core's side of a connection.
 func (c *moody) run(p *peer) {
 	defer p.nc.Close()
+	var offSent, offAcknowledged bool // since the last sign-on
 	for {
 		if c.intN(40) == 0 {
 			time.Sleep(time.Duration(c.intN(3000)) * time.Millisecond) // reads nothing for a while
@@ -50,10 +53,34 @@ func (c *moody) run(p *peer) {
 			return
 		}
 		code := iso8583.CodeApproved
-		if m.MTI() == iso8583.DebitRequest {
+		switch {
+		case m.MTI() == iso8583.DebitRequest:
+			if offAcknowledged {
+				c.t.Errorf("payment %s was written after the acknowledgement of a sign-off", m.Text(iso8583.FieldSTAN))
+			}
 			code = c.book(&m)
+		case m.MTI() == iso8583.NetworkAnswer:
+			offAcknowledged = offSent
+			continue
+		case m.MTI() != iso8583.NetworkRequest:
+			c.t.Errorf("the link wrote a %v", m.MTI())
+		case c.intN(4) == 0: // refuse an echo or a sign-on
+			code = iso8583.CodeUnavailable
+		case m.Is(iso8583.FieldNetwork, iso8583.NetworkSignOn):
+			offSent = false
+			offAcknowledged = false
+			c.mu.Lock()
+			c.renewed++
+			c.mu.Unlock()
 		}
 		switch c.intN(60) {
+		case 5, 6:
+			if m.MTI() == iso8583.DebitRequest {
+				offSent = true
+				go p.nc.Write(networkRequest(c.t, networkSignOff))
+			}
+		case 7, 8, 9: // an advice that differs from an approval only in its type
+			go p.nc.Write(retyped(answerTo(c.t, &m, iso8583.CodeApproved, nil), "0220"))
 		case 0: // cut the connection
 			return
 		case 1: // send garbage
@@ -94,12 +121,16 @@ func (c *moody) book(m *iso8583.Message) string {
 
 // TestRefusedMeansNotCharged_NotSentMeansTheCoreNeverSawIt makes many debits through a link to a moody core.
 func TestRefusedMeansNotCharged_NotSentMeansTheCoreNeverSawIt(t *testing.T) {
+	renewed := 0
 	for seed := range uint64(60) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { bubble(t, func(t *testing.T) { moodyRun(t, seed) }) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { bubble(t, func(t *testing.T) { renewed += moodyRun(t, seed) }) })
+	}
+	if renewed == 0 {
+		t.Error("no session was renewed")
 	}
 }
 
-func moodyRun(t *testing.T, seed uint64) {
+func moodyRun(t *testing.T, seed uint64) (renewed int) {
 	core := &moody{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), seen: make(map[uint32]int), said: make(map[uint32]string)}
 	s := newScripted(t)
 	l := s.open(func(c *Config) {
@@ -134,13 +165,15 @@ func moodyRun(t *testing.T, seed uint64) {
 	}
 	all.Wait()
 	time.Sleep(10 * time.Second) // for late answers
-	if st := l.Stats(); st.Waiting != 0 || st.InFlight > st.Up {
-		t.Errorf("something is left: %+v", st) // at most one echo on each connection
+	if st := l.Stats(); st.Waiting != 0 || st.InFlight > l.cfg.Conns {
+		t.Errorf("something is left: %+v", st) // at most one echo or sign-on on each connection
 	}
 	must(t, l.Close())
 	close(stop)
 	cores.Wait()
+	time.Sleep(4 * time.Second) // for the answers to the last network messages
 	judgeMoodyRun(t, core, s, answers)
+	return core.renewed
 }
 
 func judgeMoodyRun(t *testing.T, core *moody, s *scripted, answers []coreadapter.Answer) {

@@ -36,20 +36,42 @@ func (k *conn) readAll() error {
 func (k *conn) take(buf, b []byte, m *iso8583.Message) error {
 	codec := k.link.codec
 	err := codec.Parse(b, m)
+	if codec.IsSignOff(m) { // before the acknowledgement, so that no call follows that
+		k.link.mu.Lock()
+		k.endSession(errSignedOff)
+		k.link.mu.Unlock()
+	}
 	switch {
 	case codec.IsAnswer(m.MTI()):
 		k.deliver(m, err)
 		return nil
 	case err == nil && codec.IsCoreRequest(m.MTI()):
 		return k.reply(m)
-	case k.rejected(buf, b):
+	case k.rejected(buf, b), k.passOver(b):
 		return nil
 	case err != nil:
 		return err
 	case m.MTI().IsAnswer():
 		return &iso8583.Error{MTI: m.MTI(), Found: "an answer of this type", Allowed: "the types that the dialect lists as answers"}
 	}
-	return &iso8583.Error{MTI: m.MTI(), Found: "a request from the core", Allowed: "answers, and the types in the dialect's core-requests"}
+	return &iso8583.Error{MTI: m.MTI(), Found: "a message of this type", Allowed: "answers, requests, advices, and rejects of netbank's own requests"}
+}
+
+// passOver reports whether a message is a request or advice of the core's, and logs it. It gets no answer, because netbank must
+// not acknowledge what it does not do. Only its type is read, so it can be taken for no call's answer.
+func (k *conn) passOver(b []byte) bool {
+	l := k.link
+	mti, ok := l.codec.RequestTypeIn(b)
+	if !ok {
+		return false
+	}
+	l.mu.Lock()
+	say := l.passedLines.left()
+	l.mu.Unlock()
+	if say {
+		l.cfg.Logger.Warn("an unknown request or advice of the core is passed over, without an answer", "core", l.cfg.Addr, "type", mti.String())
+	}
+	return true
 }
 
 // codeRejected stands for a reject code that is longer than coreadapter.CoreCodeMax.
@@ -211,7 +233,11 @@ func (l *Link) answered(c *call, m *iso8583.Message, malformed error, now time.T
 			l.late.remember(c.key, late{request: c.Request, word: a.Word, written: c.written})
 		}
 	}
+	if c.Operation == dialect.SignOn && a.Word == coreadapter.Approved {
+		c.conn.ended = nil // here, because the very next message may end the new session
+	}
 	l.end(c, a)
+	c.conn.watchSession(c.Operation, &a)
 	return nil
 }
 

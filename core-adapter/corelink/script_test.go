@@ -36,6 +36,7 @@ type scripted struct {
 	signOn  string                 // response code for sign-ons; "" means no answer
 	greet   func(*iso8583.Message) // changes the answers to sign-ons
 	first   *iso8583.Message       // a request of the core's before its answer to the sign-on
+	advice  []byte                 // likewise, a frame that gets no answer
 	dialled int
 	writes  int // number of writes by the link
 	late    []coreadapter.LateAnswer
@@ -63,7 +64,8 @@ func (w lockedWriter) Write(b []byte) (int, error) {
 // countedConn counts writes.
 type countedConn struct {
 	net.Conn
-	s *scripted
+	s    *scripted
+	peer *peer
 }
 
 func (c countedConn) Write(b []byte) (int, error) {
@@ -82,7 +84,7 @@ func (s *scripted) dial(context.Context) (net.Conn, error) {
 	}
 	ours, theirs := net.Pipe()
 	p := &peer{t: s.t, nc: theirs, r: bufio.NewReader(theirs)}
-	code, greet, first := s.signOn, s.greet, s.first
+	code, greet, first, advice := s.signOn, s.greet, s.first, s.advice
 	go func() {
 		b, err := iso8583.ReadFrame(p.r, nil)
 		if err != nil {
@@ -91,6 +93,9 @@ func (s *scripted) dial(context.Context) (net.Conn, error) {
 		var m iso8583.Message
 		if err := iso8583.Parse(b, &m); err != nil || !m.Is(iso8583.FieldNetwork, iso8583.NetworkSignOn) {
 			s.t.Errorf("the first message is not a sign-on: %v, %v", m.MTI(), err)
+		}
+		if advice != nil {
+			p.write(advice)
 		}
 		if first != nil {
 			b, err := first.AppendTo(nil)
@@ -111,7 +116,7 @@ func (s *scripted) dial(context.Context) (net.Conn, error) {
 		}
 		p.ended() // the link closes the connection, or the bubble's deadlock fails the test
 	}()
-	return countedConn{ours, s}, nil
+	return countedConn{ours, s, p}, nil
 }
 
 func newScripted(t *testing.T) *scripted {

@@ -225,10 +225,34 @@ func (c *Codec) IsAnswer(mti iso8583.MTI) bool { return c.byAnswer[mti] != nil }
 // IsCoreRequest reports whether the core may send requests of this type.
 func (c *Codec) IsCoreRequest(mti iso8583.MTI) bool { return slices.Contains(c.requests.types, mti) }
 
+// IsSignOff reports whether the core ends the session with this message. The codes are the standard's: 002 in field 70, and
+// since 1993 the function code 802. No setting names them, so that the presets keep the checksums that older nodes compute.
+func (c *Codec) IsSignOff(m *iso8583.Message) bool {
+	const fieldFunction = 24
+	code := "002"
+	if c.requests.codeField == fieldFunction {
+		code = "802"
+	}
+	return c.IsCoreRequest(m.MTI()) && m.Is(c.requests.codeField, code)
+}
+
+// RequestTypeIn returns the type of a message, as ReadFrame has returned it, and whether by the standard that is a request, an
+// advice or a notification. The rest need not be readable. A type that begins with 9 marks a reject.
+func (c *Codec) RequestTypeIn(b []byte) (iso8583.MTI, bool) {
+	digits, _, err := c.layout.mti.value.Decode(b, 4)
+	mti, ok := parseMTI(string(digits))
+	if err != nil || !ok {
+		return 0, false
+	}
+	knownVersion := digits[0] <= '2'
+	knownClass := '1' <= digits[1] && digits[1] <= '8'
+	return mti, knownVersion && knownClass && !mti.IsAnswer()
+}
+
 // AppendReply appends the frame that answers a network request of the core's, such as an echo or a cut-over.
 func (c *Codec) AppendReply(dst []byte, request *iso8583.Message) ([]byte, error) {
 	code := c.requests.refused
-	if slices.Contains(c.requests.accept, request.Text(c.requests.codeField)) {
+	if c.IsSignOff(request) || slices.Contains(c.requests.accept, request.Text(c.requests.codeField)) {
 		code = c.requests.approved
 	}
 	var m iso8583.Message
