@@ -93,13 +93,23 @@ func TestOnlyACoreThatIsGoneCountsTowardsTheBreaker(t *testing.T) {
 	f(corelink.ErrBadRequest, false)
 }
 
-// poorCore answers each question for a balance with an error.
+// poorCore answers each echo and each question for a balance with an error.
 type poorCore struct {
 	coreadapter.Core
 	err error
 }
 
 func (c poorCore) Balance(context.Context, string, string) (int64, error) { return 0, c.err }
+func (c poorCore) Ping(context.Context) error                             { return c.err }
+
+func TestACoreThatRefusesAnEchoIsReachable(t *testing.T) {
+	if err := (core{poorCore{err: &corelink.CodeError{Code: "12"}}}).Ping(t.Context()); err != nil {
+		t.Errorf("a refusal became %v", err)
+	}
+	if err := (core{poorCore{err: corelink.ErrNoAnswer}}).Ping(t.Context()); !errors.Is(err, corelink.ErrNoAnswer) {
+		t.Errorf("silence became %v", err)
+	}
+}
 
 func TestACoreThatTellsNoBalanceHasAnswered(t *testing.T) {
 	f := func(err error, want bool) {

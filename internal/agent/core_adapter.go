@@ -101,6 +101,15 @@ func (c core) Balance(ctx context.Context, account, currency string) (journal.Mo
 	return journal.Money{Minor: minor, Currency: currency}, err
 }
 
+// Ping takes a refused echo for a sign of life. If it means that the session has ended, the link is down by itself.
+func (c core) Ping(ctx context.Context) error {
+	err := c.Core.Ping(ctx)
+	if refused := new(corelink.CodeError); errors.As(err, &refused) {
+		return nil
+	}
+	return err
+}
+
 // coreConditions tells operators what the guard has found out about the core.
 func coreConditions(link *guard.Connector) (all []health.Condition) {
 	if onStandby(link) {
