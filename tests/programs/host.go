@@ -89,6 +89,12 @@ func (h *Host) Behave(json string) {
 	h.call(http.MethodPut, "/behaviour", json)
 }
 
+// Post has the host do what the admin port has at a path, such as /sign-off.
+func (h *Host) Post(path string) {
+	h.t.Helper()
+	h.call(http.MethodPost, path, "")
+}
+
 // Get returns what the admin port has at a path, such as /end-of-day.
 func (h *Host) Get(path string) []byte {
 	h.t.Helper()
@@ -112,6 +118,8 @@ type HostStatus struct {
 	Debits, Balances, Inquiries, Reversals int // requests
 	Refunds                                int // requests
 	LaterInquiries                         int // about references that were reversed
+	Echoes                                 int // approved
+	Sessionless                            int // requests that were declined because their session had ended
 	Lost                                   int // requests and answers
 	NetworkAnswered                        int // the host's own requests that were acknowledged
 	Complaints                             []string

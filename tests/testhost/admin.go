@@ -47,6 +47,8 @@ func (h *host) admin() http.Handler {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		}
 	})
+	mux.HandleFunc("POST /sign-off", func(http.ResponseWriter, *http.Request) { h.endSessions(true) })
+	mux.HandleFunc("POST /forget-sessions", func(http.ResponseWriter, *http.Request) { h.endSessions(false) })
 	mux.HandleFunc("POST /accounts", h.openAccounts)
 	return http.MaxBytesHandler(http.NewCrossOriginProtection().Handler(mux), bodyMax)
 }

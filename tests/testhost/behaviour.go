@@ -51,6 +51,8 @@ type behaviour struct {
 	StaleBalances    bool `json:"staleBalances"`
 	RefundsAsDebits  bool `json:"refundsAsDebits"`
 	RefuseSignOn     bool `json:"refuseSignOn"`
+	RefuseEchoes     bool `json:"refuseEchoes"`
+	Advices          bool `json:"advices"`
 }
 
 // behave replaces the switches.

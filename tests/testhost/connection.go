@@ -21,8 +21,9 @@ const (
 type connection struct {
 	*host
 	socket       net.Conn
-	peer         string // the sender in a UnionPay header
-	signedOn     bool
+	peer         string        // the sender in a UnionPay header
+	signedOn     bool          // at any time
+	ended        bool          // the session, since the last sign-on
 	awaited      message       // the host's own request
 	acknowledged chan struct{} // receives when that was answered
 	closed       chan struct{}
@@ -45,6 +46,7 @@ func (c *connection) run() {
 	close(c.closed)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	delete(c.open, c)
 	if c.signedOn {
 		c.status.Connections--
 	}
@@ -104,8 +106,14 @@ func (c *connection) handle(m message, sender string) ([]byte, error) {
 		answer, err = c.manage(m)
 	case !c.signedOn:
 		err = fmt.Errorf("%s before the sign-on", m[0])
+	case m[0] == w.network.answer && m[w.networkField] == w.signOff:
+		c.status.NetworkAnswered++
 	case m[0] == w.network.answer:
 		err = c.acknowledge(m)
+	case op != nil && c.ended:
+		c.status.Sessionless++
+		answer = w.answerTo(m, op.answer)
+		answer[39] = w.codes.declined
 	case w.books(op) && countDown(&c.behaviour.RejectDebits):
 		c.status.Debits++
 		return c.reject(m)
@@ -134,7 +142,30 @@ func (c *connection) handle(m message, sender string) ([]byte, error) {
 	if w.books(op) && c.behaviour.TruncateAnswers {
 		body = body[:len(body)-1]
 	}
+	if w.books(op) && c.behaviour.Advices {
+		answer[0] = answer[0][:1] + "620"
+		advice, err := w.pack(answer)
+		return slices.Concat(w.frame(advice, c.peer), w.frame(body, c.peer)), err
+	}
 	return w.frame(body, c.peer), nil
+}
+
+// endSessions ends the session of each connection, and keeps it open.
+func (h *host) endSessions(signOff bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	w := h.wire
+	for c := range h.open {
+		c.ended = true
+		if !signOff {
+			continue
+		}
+		body, err := w.pack(message{0: w.network.types[0], 7: w.transmissionTime(time.Now()), 11: "999999", w.networkField: w.signOff})
+		if err != nil {
+			h.complain(fmt.Errorf("the host's own request: %w", err))
+		}
+		go c.write(w.frame(body, c.peer))
+	}
 }
 
 // reject returns a request whole, behind a new header that ends with the reject code.
@@ -174,17 +205,26 @@ func (c *connection) manage(m message) (message, error) {
 	}
 	answer := w.answerTo(m, w.network.answer)
 	answer[39] = w.codes.network
+	refusesEchoes := c.ended || c.behaviour.RefuseEchoes
 	switch code := m[w.networkField]; {
 	case code == w.signOn && c.behaviour.RefuseSignOn:
 		answer[39] = w.codes.declined
 	case code == w.signOn && !c.signedOn:
 		c.signedOn = true
+		c.open[c] = true
 		c.status.SignOns++
 		c.status.Connections++
 		if w.sendsNetwork {
 			go c.sendNetworkMessages()
 		}
-	case code != w.signOn && code != w.echo:
+	case code == w.signOn:
+		c.ended = false
+		c.status.SignOns++
+	case code == w.echo && refusesEchoes:
+		answer[39] = w.codes.declined
+	case code == w.echo:
+		c.status.Echoes++
+	default:
 		return nil, fmt.Errorf("%s with the unknown code %s", m[0], code)
 	}
 	return answer, nil

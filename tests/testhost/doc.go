@@ -76,6 +76,8 @@
 //	staleBalances true       a balance inquiry is answered with the opening balance
 //	refundsAsDebits true     a refund is booked as a debit, as by a core that ignores field 3
 //	refuseSignOn true
+//	refuseEchoes true
+//	advices true             each answer to a debit comes after an advice (0620; 1620) with the same fields
 //
 // # Admin port
 //
@@ -83,6 +85,8 @@
 //	GET /behaviour          the switches, with what is left of the counts
 //	PUT /behaviour          replaces all switches; {} is a correct host
 //	POST /accounts          JSON lines {"number","currency","balanceMinor","debitLimitMinor"}; existing accounts stay as they are
+//	POST /sign-off          sends a sign-off on each connection, which then declines everything until its next sign-on
+//	POST /forget-sessions   the same without a message
 //	GET /accounts/{number}  {"balanceMinor"}
 //	GET /ledger             sums, as bench/audit reads them
 //	GET /ledger/references  one JSON line for each reference, with the numbers of its debit and credit postings; a refund has

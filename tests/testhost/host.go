@@ -27,6 +27,8 @@ type status struct {
 	Inquiries       int      `json:"inquiries"`
 	Reversals       int      `json:"reversals"`
 	LaterInquiries  int      `json:"laterInquiries"`  // about references that were reversed
+	Echoes          int      `json:"echoes"`          // approved
+	Sessionless     int      `json:"sessionless"`     // requests that were declined because their session had ended
 	Lost            int      `json:"lost"`            // requests and answers
 	NetworkAnswered int      `json:"networkAnswered"` // the host's own requests that were acknowledged
 	Complaints      []string `json:"complaints"`
@@ -40,13 +42,14 @@ type host struct {
 	book      *book
 	behaviour behaviour
 	status    status
+	open      map[*connection]bool
 	ignored   map[string]bool   // references
 	delayed   map[string]entry  // debits, by reference
 	held      map[string]func() // send the approvals of lateApprovals, by reference
 }
 
 func newHost(w *wire, b *book) *host {
-	return &host{wire: w, book: b, ignored: map[string]bool{}, delayed: map[string]entry{}, held: map[string]func(){}}
+	return &host{wire: w, book: b, open: map[*connection]bool{}, ignored: map[string]bool{}, delayed: map[string]entry{}, held: map[string]func(){}}
 }
 
 // complain records a mistake of the peer. The caller holds the lock.

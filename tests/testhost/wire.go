@@ -51,6 +51,7 @@ type wire struct {
 	codes        codes
 	networkField int
 	signOn, echo string
+	signOff      string
 	sendsNetwork bool  // the host sends echo and cut-over messages
 	answerFields []int // in every answer, beside the usual ones
 
@@ -84,7 +85,7 @@ func newWire(name string, changes ...func(*wire) error) (*wire, error) {
 // netbankWire is docs/core-wire.md.
 func netbankWire() *wire {
 	return &wire{
-		charset: unicode.UTF8, payerField: 2, networkField: 70, signOn: "001", echo: "301",
+		charset: unicode.UTF8, payerField: 2, networkField: 70, signOn: "001", signOff: "002", echo: "301",
 		debit:    operation{[]string{"0200"}, "0210", []int{2, 3, 4, 7, 11, 12, 13, 32, 37, 41, 42, 48, 49}, map[int]string{3: "000000"}},
 		balance:  operation{[]string{"0100"}, "0110", []int{2, 3, 7, 11, 12, 13, 32, 37, 41, 42, 49}, map[int]string{3: "310000"}},
 		inquiry:  operation{[]string{"0600"}, "0610", []int{7, 11, 32, 37, 48}, nil},
@@ -133,7 +134,7 @@ func unionPayWire() *wire {
 func ascii1993Wire() *wire {
 	return &wire{
 		version1993: true, asciiLength: true, hexBitmap: true,
-		charset: unicode.UTF8, payerField: 2, networkField: 24, signOn: "801", echo: "831",
+		charset: unicode.UTF8, payerField: 2, networkField: 24, signOn: "801", signOff: "802", echo: "831",
 		debit:    operation{[]string{"1200"}, "1210", []int{2, 3, 4, 7, 11, 12, 24, 32, 37, 41, 42, 43, 49, 103}, map[int]string{3: "000000", 24: "200"}},
 		balance:  operation{[]string{"1100"}, "1110", []int{2, 3, 7, 11, 12, 24, 32, 37, 41, 42, 49}, map[int]string{3: "310000", 24: "108"}},
 		reversal: operation{[]string{"1420", "1421"}, "1430", []int{2, 3, 4, 7, 11, 12, 24, 25, 32, 37, 41, 42, 49, 56}, map[int]string{3: "000000", 24: "400", 25: "4021"}},
