@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -286,5 +287,38 @@ func TestDeployedHAProxy_TellsCustomersAddresses_AsReleasedFilesDo(t *testing.T)
 			}
 			f(listedProxy, "", listedProxy)
 		})
+	}
+}
+
+// The customers have all connections before the first of them polls, so none is left for polls_in.
+func TestDeployedHAProxy_AnswersPollsAtItsConnectionLimit(t *testing.T) {
+	t.Parallel()
+	config := strings.Replace(deployedHAProxy(t), "\nfrontend customers_in\n", "\nfrontend customers_in\n\tbacklog 128\n", 1)
+	for _, limit := range []int{8, 60} {
+		e := newEchoNodes(t, fmt.Sprintf("global\n\tmaxconn %d\n%s", limit, config))
+		var customers []echoClient
+		for range limit {
+			customers = append(customers, e.connect(someClient))
+		}
+		e.await(regexp.MustCompile(fmt.Sprintf(`(?m)^customers_in,FRONTEND,,,%d,`, limit)), 1)
+		for range limit { // these wait in the kernel's queue
+			customers = append(customers, e.connect(someClient))
+		}
+		var answered atomic.Int64
+		var polling sync.WaitGroup
+		for _, c := range customers {
+			polling.Go(func() {
+				defer c.Close()
+				_ = c.SetDeadline(time.Now().Add(30 * time.Second)) // before HAProxy's own time-out frees a connection
+				fmt.Fprintf(c, "%s HTTP/1.1\r\nHost: bank\r\n\r\n", pollRequest)
+				if status, _ := bufio.NewReader(c).ReadString('\n'); strings.Contains(status, " 200 ") {
+					answered.Add(1)
+				}
+			})
+		}
+		polling.Wait()
+		if answered.Load() != int64(len(customers)) {
+			t.Fatalf("with maxconn %d, %d of %d polls were answered", limit, answered.Load(), len(customers))
+		}
 	}
 }
