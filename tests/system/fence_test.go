@@ -147,6 +147,25 @@ func TestAtMostOneDebit_OldClusterIsStartedBesideTheRestoredOne(t *testing.T) {
 	})
 }
 
+func TestAtMostOneDebit_OldClusterBootsLongBeforeTheArchiveIsMounted(t *testing.T) {
+	inProcess(t, func(t banktest.Machine) {
+		b := newTwoBanks(t)
+		b.killOld()
+		restored := b.restoreBeside(b.archive)
+		mountPoint := filepath.Join(b.old[0].Dir, "..", "mount-point")
+		for _, n := range b.old[:3] {
+			must(t, os.WriteFile(filepath.Join(n.Dir, "boot-id"), []byte("an earlier boot"), 0o600))
+			n.args = append(n.args, "--archive", mountPoint)
+			b.launch(n)
+		}
+		b.launch(b.old[3])
+		time.Sleep(2 * fencing.FenceStartWait)
+		b.sendToBoth(restored)
+		must(t, os.Symlink(b.archive, mountPoint))
+		b.wantStopped(3)
+	})
+}
+
 // Disks of version 0.3.0 do not name their generation, so each leader finds out, until no quorum is left.
 func TestAtMostOneDebit_OldClusterLearnsItsGenerationFromTheJournal(t *testing.T) {
 	inProcess(t, func(t banktest.Machine) {

@@ -1,6 +1,7 @@
 package archiving
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,12 +26,15 @@ import (
 const (
 	// FenceStartWait is how long a node that is starting waits for the answer.
 	FenceStartWait = 3 * time.Second
+	// FenceBootWait is the same for the first start since the machine has booted, when its mounts and its network may still be
+	// coming up. It is as long as systemd waits for a mount by default.
+	FenceBootWait = 90 * time.Second
 	// FenceFailoverWait is the same for a new leader that has been asking as a follower.
 	FenceFailoverWait = 200 * time.Millisecond
 	// FenceEvery is the time between two questions of a running node.
 	FenceEvery = time.Second
-	// mountPoll is the same for a starting node whose archive is not mounted.
-	mountPoll = 100 * time.Millisecond
+	// startPoll is the same for a starting node that has no answer yet.
+	startPoll = 100 * time.Millisecond
 )
 
 // Files in the data directory.
@@ -39,6 +43,8 @@ const (
 	supersededName = "superseded"
 	// generationName has the node's generation, which its journal tells only once there is a quorum.
 	generationName = "generation"
+	// bootName has the machine's boot ID when the node last ran.
+	bootName = "boot-id"
 	// lastWritesName has archive.Takeover.AtRestore.
 	lastWritesName = "archive-at-restore"
 )
@@ -79,7 +85,7 @@ func CheckSuperseded(c *config.Config) error {
 }
 
 // OpenFence refuses an old node before it has connected to anything. stop is called if that turns out later.
-func OpenFence(c *config.Config, key *kek.Key, logger *slog.Logger, stop func()) (_ *Fence, err error) {
+func OpenFence(ctx context.Context, c *config.Config, key *kek.Key, logger *slog.Logger, stop func()) (_ *Fence, err error) {
 	if err := CheckSuperseded(c); err != nil {
 		return nil, err
 	}
@@ -91,33 +97,52 @@ func OpenFence(c *config.Config, key *kek.Key, logger *slog.Logger, stop func())
 		return nil, err
 	}
 	if name, err := os.ReadFile(filepath.Join(c.DataDir, generationName)); err == nil && f.archive != nil {
-		if proof := f.awaitProof(func(ctx context.Context) error { return f.checkWhenMounted(ctx, string(name)) }); proof != nil {
+		wait := FenceStartWait
+		if last, _ := os.ReadFile(filepath.Join(c.DataDir, bootName)); !bytes.Equal(last, bootID()) {
+			wait = FenceBootWait
+			logger.Info("archive: after a boot, the node waits for it to tell whether this journal is the newest", "limit", wait)
+		}
+		if proof := f.awaitProof(ctx, wait, func(ctx context.Context) error { return f.awaitAnswer(ctx, string(name)) }); proof != nil {
 			return nil, f.keepProof(proof)
 		}
 	}
 	return f, nil
 }
 
-// checkWhenMounted checks a generation. After a boot, the storage may be mounted a moment after the node has started.
-func (f *Fence) checkWhenMounted(ctx context.Context, generation string) error {
-	for range ticks.NowAndEvery(ctx, mountPoll) {
-		if !f.archive.Unmounted(ctx) {
-			return f.archive.CheckGeneration(ctx, generation)
+// bootID returns what Linux draws anew at each boot; empty: it is not known.
+func bootID() []byte {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return id
+}
+
+// awaitAnswer checks a generation until the archive answers. An empty mount point is no answer.
+func (f *Fence) awaitAnswer(ctx context.Context, generation string) error {
+	err := fmt.Errorf("%s is not mounted", f.archive)
+	for range ticks.NowAndEvery(ctx, startPoll) {
+		if f.archive.Unmounted(ctx) {
+			continue
+		}
+		if err = f.archive.CheckGeneration(ctx, generation); err == nil || errors.Is(err, archive.ErrSuperseded) {
+			break
 		}
 	}
-	return fmt.Errorf("%s is not mounted", f.archive)
+	return err
+}
+
+// leaderWait returns how long a new leader waits for the answer.
+func (f *Fence) leaderWait() time.Duration {
+	if f.started.Load() {
+		return FenceFailoverWait
+	}
+	return FenceStartWait
 }
 
 // Halted returns why the fence has stopped the node; nil: it has not.
 func (f *Fence) Halted() *exit.Error { return f.err.Load() }
 
 // awaitProof runs a check for which the node waits, and returns nil unless it finds proof in time.
-func (f *Fence) awaitProof(check func(context.Context) error) error {
-	wait := FenceStartWait
-	if f.started.Load() {
-		wait = FenceFailoverWait
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), wait)
+func (f *Fence) awaitProof(ctx context.Context, wait time.Duration, check func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	err := check(ctx)
 	if err == nil || errors.Is(err, archive.ErrSuperseded) {
@@ -144,7 +169,8 @@ func (f *Fence) BeforeLeading(node *cluster.Node) {
 	if err := CheckDrill(f.config, node); err != nil {
 		f.halt(node, err)
 	} else if f.archive != nil {
-		if proof := f.awaitProof(func(ctx context.Context) error { return f.archive.CheckLeader(ctx, node, f.takeover) }); proof != nil {
+		check := func(ctx context.Context) error { return f.archive.CheckLeader(ctx, node, f.takeover) }
+		if proof := f.awaitProof(context.Background(), f.leaderWait(), check); proof != nil {
 			f.halt(node, f.keepProof(proof))
 		}
 	}
@@ -153,6 +179,7 @@ func (f *Fence) BeforeLeading(node *cluster.Node) {
 // Run keeps asking the archive. The node must have caught up with a leader.
 func (f *Fence) Run(ctx context.Context, node *cluster.Node) {
 	f.started.Store(true)
+	_ = atomicfile.Write(f.config.DataDir, bootName, bootID()) // without it, the next start waits as after a boot
 	stored := ""
 	for range ticks.NowAndEvery(ctx, FenceEvery) {
 		name := archive.GenerationName(node.LogPosition())
