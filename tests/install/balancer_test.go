@@ -7,11 +7,15 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -85,12 +89,55 @@ func TestBalancer_FollowsNamesAndReloadsWithoutLosingARequest(t *testing.T) {
 	sh(t, "echo '# renewed' >>"+etc+"haproxy/pay.pem")
 	sh(t, "mkdir -p "+etc+`default; echo 'NETBANK_COORDINATOR_1="10.0.0.1"' >`+etc+"default/haproxy; "+deploy)
 	up("10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.6")
+	// deploy.sh takes each line of the probe for a route to a node.
+	if routes := sh(t, `ssh 10.0.0.11 sh "$PWD/bank/haproxy/install.sh" probe 2>/dev/null`); strings.Contains(routes, "NETBANK_") {
+		t.Errorf("the probe lists:\n%s", routes)
+	}
 	sh(t, "rm "+etc+"default/haproxy; "+deploy)
 	up("10.0.0.2 10.0.0.3 10.0.0.6 10.0.0.7")
 	sh(t, "grep renewed "+etc+"haproxy/pay.pem")
 
 	sh(t, "echo timout client 1s >>bank/haproxy/haproxy.cfg")
 	refused("timout")
+}
+
+// Each balancer's keepalived.conf is evaluated against its real HAProxy as keepalived.conf(5) describes: a script that fails adds its weight
+// to the priority, or without one gives the address up.
+func TestBalancer_RanksByWhatItReaches(t *testing.T) {
+	if os.Getenv("NETBANK_TEST_BALANCER") == "" {
+		need(t, "haproxy", "perl")
+		newReader(t).do(`PATH=/run/programs:$PATH; network 10.0.0.11 10.0.0.12 && NETBANK_TEST_BALANCER=1 NETBANK_PROGRAMS=/run/programs "$tests" -test.v -test.run ` + t.Name())
+		return
+	}
+	sh(t, "netbank init --hosts listed --balancer 10.0.0.11,10.0.0.12 --virtual-ip 10.0.0.10")
+	serveAsNode(t, "10.0.0.1")
+	for _, host := range []string{"10.0.0.11", "10.0.0.12"} {
+		sh(t, "echo 10.0.0.1 listed >>machines/"+host+"/etc/hosts; sh bank/deploy.sh "+host)
+		config := read(t, "machines/"+host+"/etc/keepalived/keepalived.conf")
+		_, tracked, _ := strings.Cut(config, "track_script")
+		f := func(change string, want int) {
+			t.Helper()
+			sh(t, change)
+			priority := 100
+			for _, script := range regexp.MustCompile(`vrrp_script (\w+) {\s+script "(.*)"\s+(?:weight (\S+))?`).FindAllStringSubmatch(config, -1) {
+				weight, _ := strconv.Atoi(script[3])
+				if weight >= 0 || !strings.Contains(tracked, script[1]) {
+					t.Fatalf("the script %s has no negative weight, or is not tracked", script[1])
+				}
+				if exec.Command("ssh", host, "'"+strings.ReplaceAll(script[2], " ", "' '")+"'").Run() != nil {
+					priority += weight
+				}
+			}
+			if priority != want {
+				t.Errorf("after %q, %s has the priority %d, want %d", change, host, priority, want)
+			}
+		}
+		disable := "ssh " + host + ` perl /etc/haproxy/show.pl /run/haproxy/admin.sock "'info; disable server %s/coordinator1'"`
+		f("true", 100)
+		f(fmt.Sprintf(disable, "customers"), 80)
+		f(fmt.Sprintf(disable, "unready_customers"), 60)
+		f("ssh "+host+" rm /run/haproxy/admin.sock", 10)
+	}
 }
 
 // serveAsNode stands in for a node that is ready.

@@ -34,7 +34,7 @@ if [ -e "$home/haproxy.cfg" ] && ! grep -q NETBANK_ "$home/haproxy.cfg"; then ea
 
 # After a reload, HAProxy still has the variables that the earlier file has set. These lines put them as a start would.
 defaults=${DESTDIR:-}/etc/default/haproxy
-! grep -s '^NETBANK_' "$defaults" || say "these lines of /etc/default/haproxy win over haproxy.cfg; delete those that are out of date" >&2
+! grep -s '^NETBANK_' "$defaults" >&2 || say "these lines of /etc/default/haproxy win over haproxy.cfg; delete those that are out of date" >&2
 {
 	echo global
 	grep -o 'NETBANK_\w*' "$staged/haproxy.cfg" | sort -u | sed 's/^/unsetenv /'
@@ -102,18 +102,29 @@ global_defs {
 	vrrp_garp_master_refresh 10 # for a router that has missed the move
 }
 
+# The weights rank a balancer: it reaches ready nodes (100), only unready ones (80), none (60), or its HAProxy does not answer (50 or less).
+# The best has the address. A script without a weight would take it away even from the only one.
 vrrp_script haproxy {
 	script "$(command -v perl) $home/show.pl $socket info"
+	weight -50
 	interval 1
 	timeout 1
 	fall 2
 	rise 1
 }
 
-# A balancer that reaches no node gives way to one that does. If none does, one keeps the address, and shows the error page.
 vrrp_script nodes {
-	script "$(command -v perl) $home/show.pl $socket stat customers,BACKEND,.*,UP,"
-	weight -50
+	script "$(command -v perl) $home/show.pl $socket stat ^(unready_)?customers,BACKEND,.*,UP,"
+	weight -20
+	interval 1
+	timeout 1
+	fall 3
+	rise 1
+}
+
+vrrp_script ready {
+	script "$(command -v perl) $home/show.pl $socket stat ^customers,BACKEND,.*,UP,"
+	weight -20
 	interval 1
 	timeout 1
 	fall 3
@@ -139,6 +150,7 @@ $(printf '\t\t%s\n' $peers)
 	track_script {
 		haproxy
 		nodes
+		ready
 	}
 }
 END
