@@ -117,7 +117,7 @@ func TestConsent_ByMessageShowsTheTermsAndLeadsBack(t *testing.T) {
 			t.Errorf("the result leads to %q, want %q", got, want)
 		}
 		text, _ := h.phone.last(t)
-		what := "link account **** 1234 through Shop to Shop 店"
+		what := "Through Shop, Shop 店 can then debit up to CNY 200.00 at a time and CNY 500.00 a day from account **** 1234"
 		for _, want := range []string{what, "CNY 200.00 at a time", "CNY 500.00 a day"} {
 			if !strings.Contains(text, want) || paying.MatchString(text) {
 				t.Errorf("the message is %q, want %q and no word of paying", text, want)

@@ -10,6 +10,7 @@ import (
 
 // textMessage returns a message without id and number, both as a text and as a template with its parameters.
 func textMessage(site *web.Site, locale web.Locale, bank, key string, args []string) message.Message {
+	args = withoutSignatures(args)
 	if locale == web.English {
 		args = inGSMAlphabet(args)
 	}
@@ -22,6 +23,18 @@ func textMessage(site *web.Site, locale web.Locale, bank, key string, args []str
 		}
 	}
 	return message.Message{Text: site.Text(locale, key, append(args, "Bank", bank)...), Template: template.Name, Params: message.ParamsOf(params)}
+}
+
+// signatureBrackets replaces the brackets that mark the sender's signature. Providers may refuse a message with a second one.
+var signatureBrackets = strings.NewReplacer("【", "（", "】", "）", "〖", "（", "〗", "）", "［", "（", "］", "）", "[", "(", "]", ")")
+
+// withoutSignatures applies signatureBrackets to the arguments of a sentence.
+func withoutSignatures(args []string) []string {
+	args = slices.Clone(args)
+	for i := 1; i < len(args); i += 2 {
+		args[i] = signatureBrackets.Replace(args[i])
+	}
+	return args
 }
 
 // gsmNotation replaces what the pages' notation has beyond the GSM 7-bit alphabet (3GPP TS 23.038). A single such character

@@ -3,6 +3,7 @@ package customer
 import (
 	"encoding/json"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -61,6 +62,47 @@ func TestTextMessage_AChineseCodeFitsOneMessage(t *testing.T) {
 			t.Errorf("%d characters: %s", n, text)
 		}
 	})
+}
+
+func TestTextMessage_NoNameAddsASignature(t *testing.T) {
+	site, err := web.NewBranded(web.Brand{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := func(name, want string) {
+		t.Helper()
+		for _, locale := range []web.Locale{web.English, web.Chinese} {
+			for _, template := range site.Templates(locale, "示例银行") {
+				key, _, _ := strings.Cut(template.Name, ".")
+				sent := textMessage(site, locale, "示例银行", "text-"+key, []string{"Payee", name, "Partner", name, "Name", name})
+				body, _ := json.Marshal(sent)
+				names := strings.Count(template.Text, "${payee}") + strings.Count(template.Text, "${partner}") + strings.Count(template.Text, "${name}")
+				signed := strings.HasSuffix(sent.Text, "【示例银行】")
+				if strings.Count(string(body), want) != 2*names || signed != (locale == web.Chinese) { // in the text and in the parameters
+					t.Errorf("%s is sent as %s", name, body)
+				}
+			}
+		}
+	}
+	f("【官方直营】青禾旗舰店", "（官方直营）青禾旗舰店")
+	f("〖甲〗［乙］[Shop]】", "（甲）（乙）(Shop)）")
+	f("《青禾》(上海)「店」", "《青禾》(上海)「店」")
+}
+
+// Phones offer the digits that follow the word for a code, unless a sentence ends or an amount comes first.
+func TestTextMessage_NoAccountFollowsTheWordForACode(t *testing.T) {
+	site, err := web.NewBranded(web.Brand{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	follows := regexp.MustCompile(`(code|验证码)[^.。]*\$\{account\}`)
+	for _, locale := range []web.Locale{web.English, web.Chinese} {
+		for _, template := range site.Templates(locale, "Example Bank") {
+			if follows.MatchString(strings.NewReplacer("${code}", "482913", "${amount}", "66.50").Replace(template.Text)) {
+				t.Errorf("%s: %s", template.Name, template.Text)
+			}
+		}
+	}
 }
 
 func TestNotation_IsThatOfTheLanguage(t *testing.T) {
