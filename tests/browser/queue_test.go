@@ -65,3 +65,33 @@ func (v *visitor) pausesInTheQueue(language string) {
 	v.sees(".state.wait")
 	v.reads(inTheQueue[language])
 }
+
+// The first customer's payment keeps the core's only seat, and the reader's queues behind it.
+func TestQueue_ATranslatedPageKeepsItsPlaceUntilTheWaitEnds(t *testing.T) {
+	t.Parallel()
+	browser := startBrowser(t)
+	lab := startLab(t, "--core-model", "servers:1", "--core-seats", "1", "--core-fixed", "--core-timeout", "1m")
+	first, reader := visit(t, browser, lab, "en", false), visit(t, browser, lab, "en", true)
+	id, link := lab.simplePay(t)
+	first.toCode(link)
+	_, link = lab.simplePay(t)
+	reader.toCode(link)
+	lab.faults(t, `{"capacity": 0}`)
+	first.sendsCode()
+	eventually(t, "the first payment has the seat", func() bool { return lab.status(t, id) != "RCVD" })
+	reader.sendsCode()
+	reader.reads(inTheQueue["en"])
+
+	const translated = "Ihre Zahlung wartet"
+	evaluate[float64](reader, `document.title = '`+translated+`'; document.querySelector('h1').textContent = document.title
+		window.scrolls = 0; window.scrollTo = () => scrolls++; 0`)
+	reader.reads(inTheQueue["en"]) // a poll has brought the bank's heading
+	if got := reader.glance("scrolls + ' ' + document.title"); got != "0 "+translated {
+		t.Errorf("after a poll, the jumps to the top and the title are %q", got)
+	}
+	lab.faults(t, `{"capacity": 1}`)
+	reader.sees(".state.good")
+	if got := reader.glance("scrolls + ' ' + document.title"); strings.HasPrefix(got, "0 ") || strings.Contains(got, translated) {
+		t.Errorf("at the receipt, the jumps to the top and the title are %q", got)
+	}
+}

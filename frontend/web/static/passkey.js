@@ -162,6 +162,7 @@ setUpPage();
   const retryMs = 5000; // as on the balancers' error pages
   const parts = ["header.bar", "main#main", "footer.foot"];
   let next = readRefresh(notice.dataset.poll);
+  let title = document.title; // as the bank has sent it, which a translation changes
   let timer;
   let planned = null; // the action that the timer waits for, and when it is due
 
@@ -216,14 +217,17 @@ setUpPage();
   function show(page, address, refresh) {
     next = readRefresh(refresh);
     const waits = next && page.querySelector(".pause"); // older nodes send no data-poll
-    const sameWait = waits && page.title === document.title;
+    const sameWait = waits && page.title === title;
     if (waits) plan(poll, next.afterMs);
     else if (next) leaveLater();
 
     notice.textContent = "";
     if (address !== location.href) history.replaceState(null, "", address);
-    document.title = page.title;
-    document.documentElement.lang = page.documentElement.lang;
+    title = page.title;
+    if (!sameWait) {
+      document.title = title;
+      document.documentElement.lang = page.documentElement.lang;
+    }
     page.querySelectorAll("noscript").forEach((element) => element.remove());
     for (const part of parts) {
       if (sameWait) update(document.querySelector(part), page.querySelector(part));
