@@ -104,6 +104,9 @@ var contentTypes = map[string]string{
 // styleComment matches what browsers need not be sent.
 var styleComment = regexp.MustCompile(`(?s)/\*.*?\*/`)
 
+// stylePadding finds the white space and the last semicolons that only people need. Its groups are what stays.
+var stylePadding = regexp.MustCompile(`;?\s*(\})\s*|\s*([{;,>])\s*`)
+
 func (s *Site) loadAssets(brand *Brand) error {
 	entries, err := files.ReadDir("static")
 	if err != nil {
@@ -116,6 +119,7 @@ func (s *Site) loadAssets(brand *Brand) error {
 		}
 	}
 	bodies["style.css"], bodies["icon.svg"] = brand.Colour.paint(styleComment.ReplaceAll(bodies["style.css"], nil), bodies["icon.svg"])
+	bodies["style.css"] = stylePadding.ReplaceAll(bodies["style.css"], []byte("$1$2"))
 	if brand.Logo.name != "" {
 		bodies[brand.Logo.name] = brand.Logo.body
 	}
