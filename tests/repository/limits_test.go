@@ -99,7 +99,8 @@ var limitSources = map[string]string{
 	"difference between the leader's clock and the journal's time":  "cluster ClockDeviationMax",
 	"correction of the journal's time by most coordinators' clocks": "cluster correctionMax",
 
-	"coordinators":                                       "cluster/journal Limits.Coordinators cluster/replica VotersMax",
+	"coordinators": "cluster/journal Limits.Coordinators cluster/replica VotersMax",
+	"a starting coordinator's wait for the archive":      "internal/agent/archiving FenceStartWait FenceBootWait",
 	"followers and workers of one leader":                "cluster GuestsMax",
 	"workers that `--scale local` starts on one machine": "cluster/scaling SlotsMax",
 	"standby workers of `netbank init`":                  "internal/setup standbysMax",

@@ -154,7 +154,11 @@ func TestAtMostOneDebit_OldClusterBootsLongBeforeTheArchiveIsMounted(t *testing.
 		restored := b.restoreBeside(b.archive)
 		mountPoint := filepath.Join(b.old[0].Dir, "..", "mount-point")
 		for _, n := range b.old[:3] {
-			must(t, os.WriteFile(filepath.Join(n.Dir, "boot-id"), []byte("an earlier boot"), 0o600))
+			lastBoot := filepath.Join(n.Dir, "boot-id")
+			if id, _ := os.ReadFile(lastBoot); len(id) == 0 {
+				t.Errorf("%s has kept no boot ID, so each of its starts could wait as after a boot", n.Name)
+			}
+			must(t, os.WriteFile(lastBoot, []byte("an earlier boot"), 0o600))
 			n.args = append(n.args, "--archive", mountPoint)
 			b.launch(n)
 		}
