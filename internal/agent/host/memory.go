@@ -24,6 +24,8 @@ const (
 	// memoryHeadroom is how much the limit exceeds live data at least. With less, the collector runs all the time, and
 	// every request has to help it.
 	memoryHeadroom = 96 << 20
+	// memoryHeadroomMin is the same when the node's Memory is nearly used up: a busy collector is better than being killed.
+	memoryHeadroomMin = 32 << 20
 	// memoryLive is the size up to which live data counts as little. A larger heap grows by memoryGrowth.
 	memoryLive = 288 << 20
 	// memoryGrowth is half of Go's default, in percent. Most of a large heap is tables without pointers, which cost the
@@ -45,12 +47,16 @@ func heapTarget(memory int64) int64 {
 func HashMemory(memory int64) int64 { return max(memory-heapTarget(memory), 0) / 6 }
 
 // memoryLimit returns Go's soft memory limit in bytes, and how much the heap may grow between two collections, in
-// percent (-1: without end), for so many bytes of liveMemory and a heapTarget.
-func memoryLimit(live uint64, target int64) (limit int64, growth int) {
-	if live <= memoryLive {
-		return max(target, int64(live)+memoryHeadroom), -1
+// percent (-1: without end), for so many bytes of liveMemory and of the node's Memory.
+func memoryLimit(live uint64, memory int64) (limit int64, growth int) {
+	ceiling := int64(math.MaxInt64)
+	if memory > 0 { // a tenth is left for what Go does not count, such as sockets' buffers
+		ceiling = max(memory-memory/10-HashMemory(memory), int64(live)+memoryHeadroomMin)
 	}
-	return math.MaxInt64, memoryGrowth
+	if live <= memoryLive {
+		return min(max(heapTarget(memory), int64(live)+memoryHeadroom), ceiling), -1
+	}
+	return ceiling, memoryGrowth
 }
 
 // liveMemory returns all that counts against Go's limit and that a collection would not free. In a rush, the stacks of waiting
@@ -74,9 +80,9 @@ func BoundMemory(ctx context.Context) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
-	target := heapTarget(Memory())
+	memory := Memory()
 	for range ticks.NowAndEvery(ctx, memoryAdjust) {
-		limit, growth := memoryLimit(liveMemory(), target)
+		limit, growth := memoryLimit(liveMemory(), memory)
 		debug.SetMemoryLimit(limit)
 		if os.Getenv("GOGC") == "" {
 			debug.SetGCPercent(growth)
@@ -101,7 +107,7 @@ func memoryCgroupOf(of, root string) string {
 	return cgroupOf(of, root)
 }
 
-// machineMemory returns the bytes of memory of the machine, or the limit of the control group or of one above it if that is
+// machineMemory returns the bytes of memory of the machine, or the lowest limit of the control group or of one above it if that is
 // less. It returns 0 if it cannot tell.
 func machineMemory(meminfo, group string) (bytes int64) {
 	text, _ := os.ReadFile(meminfo)
@@ -110,7 +116,7 @@ func machineMemory(meminfo, group string) (bytes int64) {
 	}
 	bytes <<= 10
 	for ; len(group) > 1; group = filepath.Dir(group) {
-		for _, name := range []string{"memory.max", "memory.limit_in_bytes"} { // versions 2 and 1
+		for _, name := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} { // the last is of version 1
 			text, _ := os.ReadFile(filepath.Join(group, name))
 			if most, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
 				bytes = min(bytes, most)

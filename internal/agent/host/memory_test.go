@@ -15,7 +15,7 @@ import (
 func TestEverythingIsBounded_MemoryWhileLittleIsLive(t *testing.T) {
 	f := func(live uint64, limit int64, growth int) {
 		t.Helper()
-		if gotLimit, gotGrowth := memoryLimit(live, MemoryLimit); gotLimit != limit || gotGrowth != growth {
+		if gotLimit, gotGrowth := memoryLimit(live, 0); gotLimit != limit || gotGrowth != growth {
 			t.Errorf("with %d MiB live the limit is %d MiB and the growth %d %%, want %d and %d", live>>20, gotLimit>>20, gotGrowth, limit>>20, growth)
 		}
 	}
@@ -54,7 +54,7 @@ func TestEverythingIsBounded_TheLimitIsInForceAndTheEnvironmentIsNotOverruled(t 
 func TestHeapAndHashes_FitIntoTheContainer(t *testing.T) {
 	f := func(memoryMiB, heapMiB, hashMiB int64) {
 		t.Helper()
-		heap, _ := memoryLimit(0, heapTarget(memoryMiB<<20))
+		heap, _ := memoryLimit(0, memoryMiB<<20)
 		if hashes := HashMemory(memoryMiB << 20); heap>>20 != heapMiB || hashes>>20 != hashMiB {
 			t.Errorf("of %d MiB the heap gets %d and hashes %d, want %d and %d", memoryMiB, heap>>20, hashes>>20, heapMiB, hashMiB)
 		}
@@ -63,6 +63,37 @@ func TestHeapAndHashes_FitIntoTheContainer(t *testing.T) {
 	f(256, 128, 21)
 	f(512, 256, 42)
 	f(2048, 320, 288)
+}
+
+func TestEverythingIsBounded_ALargeHeapByTheNodesMemory(t *testing.T) {
+	f := func(memoryMiB, liveMiB, limitMiB int64) {
+		t.Helper()
+		if limit, _ := memoryLimit(uint64(liveMiB)<<20, memoryMiB<<20); limit>>20 != limitMiB {
+			t.Errorf("with %d of %d MiB live the limit is %d MiB, want %d", liveMiB, memoryMiB, limit>>20, limitMiB)
+		}
+	}
+	f(1024, 700, 804) // growth by half would exceed the memory
+	f(256, 170, 209)  // and so would the usual headroom
+	f(1024, 900, 932) // never below what is live
+	f(1024, 254, 350) // there is room
+}
+
+func TestMemory_IsTheLowerOfAGroupsTwoLimits(t *testing.T) {
+	f := func(high, most string, want int64) {
+		t.Helper()
+		group := t.TempDir()
+		for name, text := range map[string]string{"meminfo": "MemTotal: 8 kB", "memory.high": high, "memory.max": most} {
+			if err := os.WriteFile(filepath.Join(group, name), []byte(text+"\n"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := machineMemory(filepath.Join(group, "meminfo"), group); got != want {
+			t.Errorf("memory.high %s, memory.max %s: %d bytes, want %d", high, most, got, want)
+		}
+	}
+	f("1024", "2048", 1024)
+	f("4096", "2048", 2048)
+	f("max", "max", 8192)
 }
 
 // If stacks did not count, they would use up the headroom, and the node would do nothing but collect garbage.
