@@ -34,7 +34,7 @@ type Cursor = journal.Cursor
 
 // Config configures a Feed.
 type Config struct {
-	Keep      time.Duration // how long events are kept
+	Keep      time.Duration // how long events are kept, in uptime
 	KeepBytes int64         // the oldest files go while all are larger
 	Peers     Peers         // nil: the node runs alone
 	Logger    *slog.Logger
@@ -65,7 +65,7 @@ type Feed struct {
 type segment struct {
 	start    Cursor
 	bytes    int64
-	modified time.Time
+	modified time.Time // by the monotonic clock, once the feed is open
 }
 
 // mark says that the records after a cursor begin at an offset.
@@ -106,6 +106,7 @@ func (f *Feed) Open(dir string) error {
 	}
 	slices.SortFunc(f.segments, func(a, b segment) int { return a.start.Compare(b.start) })
 	if len(f.segments) > 0 {
+		ageByUptime(f.segments)
 		if err := f.repair(&f.segments[len(f.segments)-1]); err != nil {
 			return err
 		}
@@ -115,6 +116,18 @@ func (f *Feed) Open(dir string) error {
 	f.mu.Unlock()
 	f.writer.Go(f.run)
 	return nil
+}
+
+// ageByUptime replaces the times of the files, so that neither a shutdown nor a wrong clock expires events that nobody has read.
+// The newest counts as just written. A segment is written for SegmentFor at most, so the one before it is no more than that older.
+func ageByUptime(segments []segment) {
+	at := time.Now()
+	for i := len(segments) - 1; i > 0; i-- {
+		writtenFor := segments[i].modified.Sub(segments[i-1].modified)
+		segments[i].modified = at
+		at = at.Add(-min(max(writtenFor, 0), SegmentFor))
+	}
+	segments[0].modified = at
 }
 
 // repair makes a segment end with its last whole record, durably.

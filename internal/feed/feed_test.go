@@ -232,6 +232,31 @@ func TestPrune_RemovesByAgeAndSizeAndTheReaderIsTold(t *testing.T) {
 	}
 }
 
+func TestPrune_CountsNeitherAShutdownNorAWrongClock(t *testing.T) {
+	const day = 24 * time.Hour
+	f := func(name string, removed int, ages ...time.Duration) { // of the files; the last holds for all further ones
+		t.Helper()
+		n := newNode(t)
+		n.apply(1, 60)
+		files := n.files()
+		n.must(n.Close())
+		for i, file := range files {
+			n.must(os.Chtimes(file, time.Time{}, time.Now().Add(-ages[min(i, len(ages)-1)])))
+		}
+		n.Feed = New(Config{Keep: 150 * time.Minute, KeepBytes: 1 << 30, Logger: n.config.Logger})
+		n.must(n.Open(n.dir))
+		n.must(n.locked(n.prune))
+		if left, _ := os.ReadDir(n.dir); len(files)-len(left) != removed {
+			t.Errorf("%s: %d of %d files are left, want %d removed", name, len(left), len(files), removed)
+		}
+	}
+	f("a start after eight days, or with a clock that far ahead", 0, 8*day)
+	f("the start after that", 0, 8*day, 8*day, 0)
+	f("a clock that was ahead for a while", 0, 0, -8*day, 0)
+	f("uptime before a shutdown counts", 1, 8*day+3*time.Hour, 8*day+2*time.Hour, 8*day+time.Hour, 8*day)
+	f("also under a clock that was ahead", 1, 3*time.Hour-8*day, 2*time.Hour-8*day, time.Hour-8*day, -8*day)
+}
+
 func TestRead_GoesOnAcrossARestoreUnlessItHasUndoneTheCursor(t *testing.T) {
 	n, joined := newNode(t), newNode(t)
 	n.snapshot(10)

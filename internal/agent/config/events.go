@@ -18,7 +18,7 @@ const (
 
 // EventFlags are the flags for the feed of events.
 type EventFlags struct {
-	EventsKeep  time.Duration `help:"How long a coordinator keeps events in its data directory, at least 1h. See docs/monitoring.md#the-feed-of-events." default:"168h" group:"Events:"`
+	EventsKeep  time.Duration `help:"For how much of its uptime a coordinator keeps events in its data directory, at least 1h. See docs/monitoring.md#the-feed-of-events." default:"168h" group:"Events:"`
 	EventsBytes int64         `help:"How many bytes these events may take; the default is 4 GiB. Beyond it, the oldest are removed early. A debit takes about 200." default:"4294967296" group:"Events:"`
 }
 
