@@ -1,11 +1,15 @@
 package dialer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/net/dns/dnsmessage"
 )
 
 // lookup is a hedged request: while the first attempt waits, further ones pass over the servers that have not answered.
@@ -15,6 +19,7 @@ type lookup struct {
 	system   *net.Resolver
 	host     string
 	name     *name
+	known    answer // when the lookup began
 
 	// Guarded by resolver.mu.
 	exchanges []exchange
@@ -35,10 +40,11 @@ func (l *lookup) run() {
 	for attempt := 1; attempt <= serversMax; attempt++ {
 		hedge := time.AfterFunc(time.Duration(attempt)*nextServerAfter, func() {
 			// Errors do not count: a fallback server may not know the bank's internal names.
-			if ips, err := l.ask(ctx, attempt); err == nil {
+			// Without strict errors, a hedge that has no server left would go on to the next search domain.
+			if found, err := l.ask(ctx, attempt, l.host, true); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
-				l.finish(ips, nil)
+				l.finish(found, nil)
 			}
 		})
 		defer hedge.Stop()
@@ -52,14 +58,19 @@ func (l *lookup) run() {
 			cancel()
 		}
 	})
-	ips, err := l.ask(ctx, 0)
+	found, err := l.ask(ctx, 0, l.host, false)
+	if err != nil && answered(err) && len(l.known.ips) > 0 {
+		// Package net also says "not found" if one search domain has failed and the others lack the name. StrictErrors would
+		// give up at a failing domain that never had it, and does not cover refusals. So the full name decides.
+		found, err = l.ask(ctx, 0, cmp.Or(l.known.fqdn, l.host), true)
+	}
 	mu.Lock()
 	defer mu.Unlock()
 	l.name.slowAt = time.Now()
 	if slow.Stop() && answered(err) {
 		l.name.slowAt = time.Time{}
 	}
-	l.finish(ips, err)
+	l.finish(found, err)
 }
 
 // answered reports whether a name server has given addresses, or said that there are none.
@@ -71,28 +82,28 @@ func answered(err error) bool {
 }
 
 // finish gives the first result to the dials that wait. The caller holds resolver.mu.
-func (l *lookup) finish(ips []net.IPAddr, err error) {
+func (l *lookup) finish(found answer, err error) {
 	if l.finished {
 		return
 	}
 	l.finished = true
 	if answered(err) {
-		l.name.ips = ips
+		l.name.answer = found
 	}
 	l.name.err = err
 	close(l.name.pending)
 	l.name.pending = nil
 }
 
-func (l *lookup) ask(ctx context.Context, attempt int) ([]net.IPAddr, error) {
+func (l *lookup) ask(ctx context.Context, attempt int, host string, strictErrors bool) (found answer, err error) {
 	dial := l.system.Dial
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
 	}
-	// The C library's resolver cannot pass over a server. Without StrictErrors, a hedge that has no server left
-	// would go on to the next search domain.
-	hedged := attempt > 0
-	r := &net.Resolver{PreferGo: l.system.PreferGo || hedged, StrictErrors: l.system.StrictErrors || hedged}
+	// The C library's resolver cannot pass over a server.
+	r := &net.Resolver{PreferGo: l.system.PreferGo || attempt > 0, StrictErrors: l.system.StrictErrors || strictErrors}
+	var fqdn atomic.Pointer[string] // of the last question: the search ends at the domain that has the name
+	fqdn.Store(new(string))
 	r.Dial = func(ctx context.Context, network, server string) (net.Conn, error) {
 		if !l.admit(exchange{attempt, server, ctx}) {
 			return nil, dialError(errors.New("this name server is passed over"))
@@ -105,16 +116,35 @@ func (l *lookup) ask(ctx context.Context, attempt int) ([]net.IPAddr, error) {
 				}
 			})
 		}
+		if udp, ok := conn.(*net.UDPConn); ok {
+			return questionRecorder{udp, &fqdn}, err
+		}
 		return conn, err
 	}
-	if query := l.resolver.query; query != nil {
-		return query(r, ctx, l.host)
+	query := l.resolver.query
+	if query == nil {
+		query = (*net.Resolver).LookupIPAddr
 	}
-	ips, err := r.LookupIPAddr(ctx, l.host)
-	if err == nil && len(ips) == 0 {
+	if found.ips, err = query(r, ctx, host); len(found.ips) > 0 {
+		found.fqdn = *fqdn.Load()
+	} else if err == nil {
 		err = &net.DNSError{Name: l.host, Err: "the name server has given no address"}
 	}
-	return ips, err
+	return found, err
+}
+
+// questionRecorder notes the name that a server is asked for, which package net does not tell.
+type questionRecorder struct {
+	*net.UDPConn
+	fqdn *atomic.Pointer[string]
+}
+
+func (c questionRecorder) Write(packet []byte) (int, error) {
+	var m dnsmessage.Message
+	if m.Unpack(packet) == nil && len(m.Questions) == 1 {
+		c.fqdn.Store(new(m.Questions[0].Name.String()))
+	}
+	return c.UDPConn.Write(packet)
 }
 
 // admit records an exchange, unless an earlier attempt still waits for its server. The last attempt may ask any

@@ -37,8 +37,13 @@ type Resolver struct {
 	names map[string]*name
 }
 
+type answer struct {
+	ips  []net.IPAddr
+	fqdn string // the name with the search domain that has it; empty: no server was asked by UDP
+}
+
 type name struct {
-	ips     []net.IPAddr  // the last answer
+	answer                // the last one
 	err     error         // of the last lookup
 	pending chan struct{} // closed when the lookup has a result; nil: none is awaited
 	asked   time.Time     // when the last lookup began
@@ -150,7 +155,7 @@ func (r *Resolver) begin(host string) *name {
 	if n.pending == nil {
 		n.pending = make(chan struct{})
 		n.asked = time.Now()
-		l := &lookup{resolver: r, system: net.DefaultResolver, host: host, name: n}
+		l := &lookup{resolver: r, system: net.DefaultResolver, host: host, name: n, known: n.answer}
 		go l.run()
 	}
 	return n
