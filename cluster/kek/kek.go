@@ -19,7 +19,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
-	"syscall"
+
+	"netbank/internal/secretfile"
 )
 
 // Size is the length of a key-encryption key in bytes, for AES-256-GCM.
@@ -130,17 +131,7 @@ func (k *Key) Seals() string { return k.ring.Load().seals.id }
 // CheckSecret refuses a file with a secret that users can read who should not. The group may read a file that belongs to
 // root, because only root can have allowed that: this is how Kubernetes gives a secret to a pod.
 func CheckSecret(path string, info fs.FileInfo) error {
-	others := fs.FileMode(0o077)
-	if owner, ok := info.Sys().(*syscall.Stat_t); ok && owner.Uid == 0 {
-		others = 0o037
-	}
-	switch {
-	case info.IsDir(): // which nobody should be told to close with chmod
-		return fmt.Errorf("%s is a directory; name the file in it", path)
-	case info.Mode().Perm()&others != 0:
-		return fmt.Errorf("%s can be read by other users (mode %04o); run `chmod 600 %s`", path, info.Mode().Perm(), path)
-	}
-	return nil
+	return secretfile.Check(path, info)
 }
 
 // Load reads the keys from a file, which has one of 64 hexadecimal digits on each line, and passes CheckSecret.
@@ -171,21 +162,14 @@ func (k *Key) Reload(path string) error {
 }
 
 func read(path string) (all []*single, err error) {
-	info, err := os.Stat(path)
+	text, err := secretfile.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("kek: there is no key-encryption key at %s; create one with `netbank keygen --kek-file %s`, and keep a copy, but not with the backups", path, path)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("kek: %w", err)
 	}
-	if err := CheckSecret(path, info); err != nil {
-		return nil, fmt.Errorf("kek: %w", err)
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("kek: %w", err)
-	}
-	lines := bytes.Fields(text)
+	lines := bytes.Fields([]byte(text))
 	if len(lines) > KeysMax {
 		return nil, fmt.Errorf("kek: %s has %d keys, but can have at most %d; remove those that are not needed any more", path, len(lines), KeysMax)
 	}
@@ -250,6 +234,9 @@ func Add(path string) (id string, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return "", fmt.Errorf("kek: %w", err)
+	}
+	if slices.Contains(text, 0) {
+		return "", fmt.Errorf("kek: %s is in UTF-16, so no key can be appended; save it in UTF-8 first", path)
 	}
 	secret := make([]byte, Size)
 	rand.Read(secret)

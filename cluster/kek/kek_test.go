@@ -187,3 +187,23 @@ func TestAKeyIsReplacedWhileSecretsOfBothAreOpened(t *testing.T) {
 		t.Errorf("too many keys are taken: %v", err)
 	}
 }
+
+func TestKeyFileFromWindowsHasTheSameKey_AndIsNotSpoiltByAnother(t *testing.T) {
+	digits := strings.Repeat("01", Size)
+	want, _ := New(bytes.Repeat([]byte{1}, Size))
+	f := func(text string, adds bool) {
+		t.Helper()
+		path := filepath.Join(t.TempDir(), "kek")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Add(path); (err == nil) != adds {
+			t.Errorf("Add to %q: %v", text, err)
+		}
+		if got, err := Load(path); err != nil || got.Seals() != want.Seals() {
+			t.Errorf("Load of %q: %v", text, err)
+		}
+	}
+	f("\ufeff"+digits+"\r\n\r\n", true)
+	f("\xff\xfe"+strings.Repeat("0\x001\x00", Size)+"\r\x00\n\x00", false)
+}

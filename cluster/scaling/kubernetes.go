@@ -20,6 +20,7 @@ import (
 
 	"netbank/cluster/phrase"
 	"netbank/internal/dialer"
+	"netbank/internal/secretfile"
 )
 
 // Bounds of the Kubernetes provider.
@@ -251,7 +252,7 @@ func (e *statusError) Error() string { return fmt.Sprintf("%d: %s", e.code, e.sa
 
 // call makes one request. It reads the token each time, because kubelet replaces it about every hour.
 func (k *Kubernetes) call(ctx context.Context, method, path, kind string, body []byte, into any) error {
-	token, err := os.ReadFile(filepath.Join(k.dir, accountToken))
+	token, err := secretfile.Text(filepath.Join(k.dir, accountToken))
 	if err != nil {
 		return fault(err, phrase.New("scaling.kubernetes.token", "error", err), phrase.New("scaling.do.mount-token"))
 	}

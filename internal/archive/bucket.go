@@ -91,10 +91,15 @@ func (k currentKeys) RetrieveWithCredContext(*credentials.CredContext) (Keys, er
 	return *k(), nil
 }
 
+// KeysFile returns the file with the keys; empty: they are in the environment.
+func (s3 S3) KeysFile() string {
+	return cmp.Or(s3.Credentials, os.Getenv("AWS_SHARED_CREDENTIALS_FILE"))
+}
+
 // keys returns the credentials of the file or of the environment. No metadata service is ever asked.
 func (s3 S3) keys() (*credentials.Credentials, error) {
 	keys := credentials.NewEnvAWS()
-	if file := cmp.Or(s3.Credentials, os.Getenv("AWS_SHARED_CREDENTIALS_FILE")); file != "" {
+	if file := s3.KeysFile(); file != "" {
 		info, err := os.Stat(file)
 		if err == nil {
 			err = kek.CheckSecret(file, info)
@@ -105,6 +110,9 @@ func (s3 S3) keys() (*credentials.Credentials, error) {
 		keys = credentials.NewFileAWSCredentials(file, "")
 	}
 	_, err := retrieveKeys(keys)
+	if err != nil && s3.KeysFile() != "" {
+		err = fmt.Errorf("%s: %w", s3.KeysFile(), err)
+	}
 	return keys, err
 }
 
@@ -112,7 +120,7 @@ func retrieveKeys(source *credentials.Credentials) (*Keys, error) {
 	found, err := source.GetWithContext(nil)
 	if err != nil || found.AccessKeyID == "" || found.SecretAccessKey == "" { // the error may quote a secret
 		return nil, errors.New("there are no keys for S3; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a file in --archive-credentials " +
-			"that has aws_access_key_id and aws_secret_access_key under [default]")
+			"that has aws_access_key_id and aws_secret_access_key under [default], in UTF-8")
 	}
 	return &found, nil
 }

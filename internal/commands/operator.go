@@ -17,6 +17,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"github.com/alecthomas/kong"
 
@@ -25,6 +26,7 @@ import (
 	"netbank/internal/cli"
 	"netbank/internal/dialer"
 	"netbank/internal/exit"
+	"netbank/internal/secretfile"
 )
 
 // Exit codes of the operator's commands, in addition to those of package bank.
@@ -118,7 +120,7 @@ func (o *operator) tls() (*tls.Config, error) {
 	if o.OperatorCA == "" || o.OperatorCert == "" || o.OperatorKey == "" {
 		return nil, usage("--operator is %s: https needs --operator-ca, --operator-cert and --operator-key, because the node asks for a client certificate", o.Operator)
 	}
-	text, err := os.ReadFile(o.OperatorCA)
+	text, err := secretfile.Text(o.OperatorCA)
 	if err != nil {
 		return nil, usage("--operator-ca: %w", err)
 	}
@@ -126,7 +128,7 @@ func (o *operator) tls() (*tls.Config, error) {
 	if !pool.AppendCertsFromPEM(text) {
 		return nil, usage("--operator-ca: %s holds no certificate in PEM form", o.OperatorCA)
 	}
-	pair, err := tls.LoadX509KeyPair(o.OperatorCert, o.OperatorKey)
+	pair, err := secretfile.KeyPair(o.OperatorCert, o.OperatorKey)
 	if err != nil {
 		return nil, usage("--operator-cert and --operator-key: %w", err)
 	}
@@ -165,6 +167,9 @@ func (o *operator) authorize(req *http.Request) error {
 	switch {
 	case o.OperatorTokenFile != "":
 		token, err := config.ReadToken(o.OperatorTokenFile)
+		if strings.ContainsFunc(token, unicode.IsControl) {
+			err = secretfile.NoSecret(o.OperatorTokenFile)
+		}
 		if err != nil {
 			return usage("--operator-token-file: %w", err)
 		}

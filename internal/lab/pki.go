@@ -11,6 +11,7 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/internal/pki"
+	"netbank/internal/secretfile"
 )
 
 // Files of the demo's own certificate authority, in the directory pki of the data directory.
@@ -109,7 +110,7 @@ func fingerprint(path string) (string, error) {
 
 // MutualTLS returns a configuration for either end: it presents the certificate, and trusts only the authority.
 func MutualTLS(ca, cert, key string) (*tls.Config, error) {
-	text, err := os.ReadFile(ca)
+	text, err := secretfile.Text(ca)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +118,7 @@ func MutualTLS(ca, cert, key string) (*tls.Config, error) {
 	if !pool.AppendCertsFromPEM(text) {
 		return nil, fmt.Errorf("%s holds no certificate", ca)
 	}
-	pair, err := tls.LoadX509KeyPair(cert, key)
+	pair, err := secretfile.KeyPair(cert, key)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -19,6 +18,7 @@ import (
 	"netbank/internal/agent"
 	"netbank/internal/agent/config"
 	"netbank/internal/archive"
+	"netbank/internal/secretfile"
 )
 
 // pinFile has the core's certificate, in a node's folder.
@@ -85,7 +85,7 @@ func (p *plan) loadConnections() (err error) {
 		if s.source == "" {
 			continue
 		}
-		if p.files[s.Value], err = os.ReadFile(s.source); err != nil && s.Key != "core-dialect" { // whose check names the presets
+		if p.files[s.Value], err = secretfile.Text(s.source); err != nil && s.Key != "core-dialect" { // whose check names the presets
 			return fmt.Errorf("--%s: %w", s.Key, err)
 		}
 	}

@@ -73,6 +73,9 @@ const timeText = "internal/timetext"
 // dialer is one too, because every part that connects to a host name uses it.
 const dialer = "internal/dialer"
 
+// secretFile is one too, because keys and tokens are read alike.
+const secretFile = "internal/secretfile"
+
 // authenticator simulates a customer's device, and knows nothing of the bank.
 const authenticator = "session/passkeytest"
 
@@ -82,7 +85,7 @@ const passwordHash = "session/derive"
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, sizing, conditions, timeText, dialer, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, sizing, conditions, timeText, dialer, secretFile, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -95,7 +98,7 @@ func TestImportsRunOneWay(t *testing.T) {
 	allowed := map[string][]string{
 		"cluster/journal": {},
 		"cluster/gate":    {},
-		"cluster":         {"cluster/journal", "cluster/gate", waitingRules, sizing, timeText, dialer},
+		"cluster":         {"cluster/journal", "cluster/gate", waitingRules, sizing, timeText, dialer, secretFile},
 		"session":         {"cluster/journal", "cluster/gate", passwordHash},
 		passwordHash:      {},
 		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, conditions, dialer},
@@ -106,12 +109,14 @@ func TestImportsRunOneWay(t *testing.T) {
 		yamlReader:        {},
 		"core-adapter":    {yamlReader, dialer},
 		dialer:            {},
+		secretFile:        {},
 		authenticator:     {},
 		"deploy":          {},
 		"docs":            {},
 		"bench":           {"core-adapter", "cluster/gate", waitingRules, sizing, authenticator, passwordHash}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
 			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, dialer, authenticator, passwordHash,
+			secretFile,
 		},
 	}
 	allowed["cmd"] = append([]string{"internal"}, allowed["internal"]...)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/x509"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -19,6 +18,7 @@ import (
 	"netbank/frontend/ops"
 	"netbank/internal/agent/ticks"
 	"netbank/internal/pki"
+	"netbank/internal/secretfile"
 )
 
 // WorkerTokenWarnFor is how long before the last join token for workers expires there is a warning, if each start of a
@@ -121,7 +121,7 @@ func (f *Files) fileExpiries() (all []expiry.Item) {
 		all = append(all, expiry.Item{Kind: expiry.Certificate, Name: c.name, File: c.file, Expires: c.now().NotAfter})
 	}
 	for _, file := range []string{f.config.PartnerCA, f.config.OperatorCA, f.config.CoreCA} {
-		text, _ := os.ReadFile(file) // reloadFiles logs a bad file
+		text, _ := secretfile.Text(file) // reloadFiles logs a bad file
 		for _, c := range pki.Certificates(text) {
 			if !longExpired(c.NotAfter) {
 				all = append(all, expiry.Item{Kind: expiry.Authority, Name: commonName(c), File: file, Expires: c.NotAfter})

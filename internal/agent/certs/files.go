@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +20,7 @@ import (
 	"netbank/internal/agent/config"
 	"netbank/internal/agent/ticks"
 	"netbank/internal/health"
+	"netbank/internal/secretfile"
 )
 
 const (
@@ -69,16 +72,40 @@ func (f *Files) OperatorTLS() *tls.Config { return reloadingTLS(&f.operatorTLS) 
 // reloadable is what was read from files that the bank may replace while the node runs.
 type reloadable[T any] struct {
 	atomic.Pointer[T]
-	read func() (*T, error)
+	read    func() (*T, error)
+	secrets []string // the files that read would accept with a placeholder in them
+	inUse   []string // their texts
 }
 
 // reload reads the files again. If they are bad, what was read last stays in use.
 func (r *reloadable[T]) reload() error {
+	texts := r.readSecrets()
 	next, err := r.read()
-	if err == nil {
-		r.Store(next)
+	if err != nil {
+		return err
 	}
-	return err
+	for i, inUse := range r.inUse {
+		if err := secretfile.CheckReplacement(r.secrets[i], inUse, texts[i]); err != nil {
+			return err
+		}
+	}
+	changedMeanwhile := r.inUse != nil && !slices.Equal(texts, r.readSecrets()) // so next has not been checked
+	if !changedMeanwhile {
+		r.Store(next)
+		r.inUse = texts
+	}
+	return nil
+}
+
+func (r *reloadable[T]) readSecrets() []string {
+	texts := make([]string, len(r.secrets))
+	for i, path := range r.secrets {
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
+			text, _ := secretfile.Text(path) // read reports the error
+			texts[i] = string(text)
+		}
+	}
+	return texts
 }
 
 // Reloader reloads files periodically.
@@ -109,8 +136,9 @@ func (r *Reloader) Conditions() []health.Condition {
 }
 
 // loadFiles reads files for the first time, and has them read again from then on.
-func loadFiles[T any](f *Files, r *reloadable[T], read func() (*T, error)) error {
+func loadFiles[T any](f *Files, r *reloadable[T], read func() (*T, error), secrets ...string) error {
 	r.read = read
+	r.secrets = secrets
 	f.reloaders = append(f.reloaders, &Reloader{Reload: r.reload})
 	return r.reload()
 }
@@ -138,7 +166,8 @@ func (f *Files) readFiles() error {
 			return fmt.Errorf("%s: %w", flag, err)
 		}
 	}
-	if err := errors.Join(loadFiles(f, &f.tokens, c.Tokens), loadFiles(f, &f.partnerTLS, f.partners.watch(expiry.Partner, c.PartnerTLS))); err != nil {
+	tokensErr := loadFiles(f, &f.tokens, c.Tokens, c.OperatorTokenFile, c.SupportTokenFile)
+	if err := errors.Join(tokensErr, loadFiles(f, &f.partnerTLS, f.partners.watch(expiry.Partner, c.PartnerTLS))); err != nil {
 		return err
 	}
 	leaf := func(r *reloadable[tls.Config]) func() *x509.Certificate {
@@ -157,7 +186,7 @@ func (f *Files) readFiles() error {
 		}
 		f.trackCertificate("operator", c.OperatorCert, leaf(&f.operatorTLS))
 	}
-	if err := loadFiles(f, &f.core, c.Credentials); err != nil {
+	if err := loadFiles(f, &f.core, c.Credentials, c.CoreAPIKeyFile, c.CoreOAuthSecretFile); err != nil {
 		return err
 	}
 	if c.CoreCert != "" {

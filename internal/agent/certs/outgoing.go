@@ -8,6 +8,7 @@ import (
 	"netbank/frontend/egress"
 	"netbank/internal/agent/config"
 	"netbank/internal/archive"
+	"netbank/internal/secretfile"
 )
 
 // Outgoing gives the last good secrets of the outgoing connections, except the core's. An empty secret is none.
@@ -34,7 +35,7 @@ func (f *Files) readOutgoing() (err error) {
 	if coordinator && strings.HasPrefix(strings.ToLower(c.Archive), "s3://") {
 		keys := new(reloadable[archive.Keys])
 		f.ArchiveKeys = keys
-		errs = append(errs, loadFiles(f, keys, c.ReadKeys))
+		errs = append(errs, loadFiles(f, keys, c.ReadKeys, c.KeysFile()))
 	}
 	return errors.Join(errs...)
 }
@@ -47,8 +48,8 @@ func (f *Files) loadSecret(current *func() string, flag, file string, read func(
 	return loadFiles(f, last, func() (*string, error) {
 		secret, err := read()
 		if err == nil && secret == "" && *last.Load() != "" {
-			err = config.NoSecret(flag, file)
+			err = config.FlagError(flag, secretfile.NoSecret(file))
 		}
 		return &secret, err
-	})
+	}, file)
 }

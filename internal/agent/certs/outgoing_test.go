@@ -38,7 +38,7 @@ func TestOutgoingSecretsFollowTheirFilesAndOutliveBadOnes(t *testing.T) {
 			}
 		}
 		want("hunter1", false)
-		for _, text := range append(broken, "", " \n") {
+		for _, text := range append(broken, "", " \n", head+"<no value>\n", head+"${SECRET}", head+"hunt") {
 			must(t, os.WriteFile(file, []byte(text), 0o600))
 			want("hunter1", true)
 		}
@@ -58,6 +58,42 @@ func TestOutgoingSecretsFollowTheirFilesAndOutliveBadOnes(t *testing.T) {
 	bucket.S3.Credentials = file
 	const head = "[default]\naws_access_key_id = id\naws_secret_access_key = "
 	f(bucket, func(f *Files) string { return f.ArchiveKeys.Load().SecretAccessKey }, head, head, "[defa", "hunter")
+}
+
+func TestSecretsOfTheCoreAndOfOperatorsOutliveAPlaceholder_ButANodeStartsWithOne(t *testing.T) {
+	cert, key := nodetest.NewCertificate(t, t.TempDir())
+	file := filepath.Join(t.TempDir(), "secret")
+	long := strings.Repeat("a", 64)
+	f := func(c config.Config, inUse func(*Files) string) {
+		t.Helper()
+		c.PartnerCert = cert
+		c.PartnerKey = key
+		c.PartnerCA = cert
+		odd := "${" + long + "}"
+		must(t, os.WriteFile(file, []byte(odd), 0o600))
+		files, err := Open(&c, slog.New(slog.DiscardHandler))
+		must(t, err)
+		for _, step := range []struct{ text, want string }{{odd, odd}, {long, long}, {"{{ ." + long + " }}", long}, {long + "<nil>", long + "<nil>"}} {
+			must(t, os.WriteFile(file, []byte(step.text), 0o600))
+			files.reloadFiles()
+			said := files.Conditions()[0].Text
+			if inUse(files) != step.want || strings.Contains(said, file) != (step.text != step.want) || strings.Contains(said, long) {
+				t.Errorf("with %q in the file, %q is in use: %s", step.text, inUse(files), said)
+			}
+		}
+	}
+	var operator, apiKey, oauth config.Config
+	operator.OperatorTokenFile = file
+	f(operator, func(f *Files) string { return f.Tokens().Operator })
+	apiKey.CoreAPIKeyFile = file
+	f(apiKey, func(f *Files) string {
+		return apiKey.HTTPConfig(config.ConnectOptions{Credentials: f.Core}).APIKey.Value()
+	})
+	oauth.CoreOAuthURL = "http://127.0.0.1/token"
+	oauth.CoreOAuthSecretFile = file
+	f(oauth, func(f *Files) string {
+		return oauth.HTTPConfig(config.ConnectOptions{Credentials: f.Core}).OAuth.Secret()
+	})
 }
 
 func TestEmptyTokenAndAWorkersMissingKeysAreNoFaultAtTheStart(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"netbank/cluster/peer"
 	"netbank/cluster/replica"
 	"netbank/internal/exit"
+	"netbank/internal/secretfile"
 )
 
 // RunsAlone reports whether the node belongs to no cluster.
@@ -153,7 +154,7 @@ func (c *Config) Membership(key *kek.Key) membership.Config {
 		config.Founders = c.founders()
 	}
 	if c.JoinTokenFile != "" {
-		config.JoinToken = func() (string, error) { return readSecret(c.JoinTokenFile) }
+		config.JoinToken = func() (string, error) { return secretfile.Read(c.JoinTokenFile) }
 	}
 	return config
 }

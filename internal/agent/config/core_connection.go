@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
-	"os"
 	"regexp"
 	"strings"
 	"time"
@@ -23,6 +22,7 @@ import (
 	"netbank/core-adapter/dialect"
 	"netbank/internal/exit"
 	"netbank/internal/failover"
+	"netbank/internal/secretfile"
 )
 
 // CoreConnection has the flags that say how to reach the core. `netbank serve`, `core check` and `init` share them.
@@ -195,7 +195,7 @@ func (c *CoreCredentials) tlsTo(u *url.URL, authorities *x509.CertPool) *tls.Con
 
 // ReadCertificates reads a PEM file that has at least one certificate, and nothing else.
 func ReadCertificates(flag, path string) (all []*x509.Certificate, err error) {
-	text, err := os.ReadFile(path)
+	text, err := secretfile.Text(path)
 	if err != nil {
 		return nil, fmt.Errorf("bank: %s: %w", flag, err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"netbank/core-adapter/corehttp"
 	"netbank/internal/exit"
+	"netbank/internal/secretfile"
 )
 
 // CoreGateway has the flags by which a node identifies itself to a gateway in front of a core that speaks JSON.
@@ -58,7 +59,7 @@ func (g *CoreGateway) read() (s gatewaySecrets, err error) {
 func readCoreSecret(flag, path string) (string, error) {
 	secret, err := readLine(flag, path)
 	if err == nil && path != "" && secret == "" {
-		return "", NoSecret(flag, path)
+		return "", FlagError(flag, secretfile.NoSecret(path))
 	}
 	return secret, err
 }

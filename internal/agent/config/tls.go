@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 
 	"netbank/frontend/ops"
 	"netbank/frontend/partner"
+	"netbank/internal/secretfile"
 )
 
 // CustomerTLS accepts version 1.2 as well, for old telephones.
@@ -51,7 +51,7 @@ func readTLS(listener, cert, key, ca string) (tls.Certificate, *x509.CertPool, e
 
 // ReadPair reads --NAME-cert and --NAME-key.
 func ReadPair(name, cert, key string) (tls.Certificate, error) {
-	pair, err := tls.LoadX509KeyPair(cert, key)
+	pair, err := secretfile.KeyPair(cert, key)
 	if errors.As(err, new(*fs.PathError)) {
 		return pair, fmt.Errorf("bank: --%s-cert and --%[1]s-key: %w", name, err)
 	} else if err != nil {
@@ -62,7 +62,7 @@ func ReadPair(name, cert, key string) (tls.Certificate, error) {
 
 // ReadPool reads the authorities in the PEM file that a flag names.
 func ReadPool(flag, path string) (*x509.CertPool, error) {
-	text, err := os.ReadFile(path)
+	text, err := secretfile.Text(path)
 	if err != nil {
 		return nil, fmt.Errorf("bank: %s: %w", flag, err)
 	}

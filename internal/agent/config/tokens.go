@@ -11,8 +11,8 @@ import (
 	"strings"
 	"unicode"
 
-	"netbank/cluster/kek"
 	"netbank/frontend/ops"
+	"netbank/internal/secretfile"
 )
 
 // tokenBytes is the number of random bytes in a token.
@@ -46,45 +46,21 @@ func UncreatableToken(path string, err error) error {
 	return fmt.Errorf("bank: the token file %s does not exist and cannot be created (%w); create it with `openssl rand -hex 32 > %[1]s`, readable by its owner only", path, err)
 }
 
-// secretBytesMax is the greatest size of a file with a token.
-const secretBytesMax = 64 << 10
-
-// readSecret reads a file of one line. It refuses a file that other users can read.
-func readSecret(path string) (string, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return "", err
-	}
-	if err := kek.CheckSecret(path, info); err != nil {
-		return "", err
-	}
-	if info.Size() > secretBytesMax {
-		return "", fmt.Errorf("%s has %d bytes, but a token has at most %d; check that it is the right file", path, info.Size(), secretBytesMax)
-	}
-	text, err := os.ReadFile(path)
-	return strings.TrimSpace(string(text)), err
-}
-
 // readLine reads the secret of an outgoing connection. An empty path or file has none.
 func readLine(flag, path string) (string, error) {
 	if path == "" {
 		return "", nil
 	}
-	secret, err := readSecret(path)
+	secret, err := secretfile.Read(path)
 	if strings.ContainsFunc(secret, unicode.IsControl) {
-		return "", NoSecret(flag, path)
+		return "", FlagError(flag, secretfile.NoSecret(path))
 	}
-	return strings.TrimPrefix(secret, "\ufeff"), FlagError(flag, err)
-}
-
-// NoSecret is the error of a file that should hold a secret.
-func NoSecret(flag, path string) error {
-	return FlagError(flag, fmt.Errorf("%s is empty, or is not one line of text; write only the secret into it", path))
+	return secret, FlagError(flag, err)
 }
 
 // ReadToken reads a token file. It refuses a file that other users can read.
 func ReadToken(path string) (string, error) {
-	token, err := readSecret(path)
+	token, err := secretfile.Read(path)
 	if err != nil {
 		return "", fmt.Errorf("bank: token: %w", err)
 	}

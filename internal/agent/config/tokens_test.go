@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"netbank/internal/secretfile"
 )
 
 func TestTokenIsMadeOnceAndRefusedWhenOthersCanReadIt(t *testing.T) {
@@ -73,7 +75,7 @@ func TestTokenErrorsNameTheFlagOfTheToken(t *testing.T) {
 	}
 	f(strings.Repeat("x", 64), 0o644, "chmod 600 "+path)
 	f("short", 0o600, path+" has only 5 characters")
-	f(strings.Repeat("x", secretBytesMax+1), 0o600, "check that it is the right file")
+	f(strings.Repeat("x", secretfile.BytesMax+1), 0o600, "check that it is the right file")
 	path = filepath.Join(path, "nowhere")
 	if _, err := TokenOf("--support-token-file", path); err == nil || !strings.HasPrefix(err.Error(), "--support-token-file: ") {
 		t.Error(err)

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
+	"netbank/internal/secretfile"
 )
 
 // operatorFlags count only without a folder, because the environment may lead to another bank than the folder's.
@@ -56,7 +56,7 @@ func (s *staging) operatorPorts() (ports []harness.Client, err error) {
 	}
 	var token []byte
 	if f.OperatorTokenFile != "" {
-		if token, err = os.ReadFile(f.OperatorTokenFile); err != nil {
+		if token, err = secretfile.Text(f.OperatorTokenFile); err != nil {
 			return nil, exit.Usage("%w", err)
 		}
 	}
