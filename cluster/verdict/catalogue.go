@@ -83,6 +83,12 @@ var catalogue = map[Cause]entry{
 		translated{"Ask the core's operators, and check the network. netbank keeps trying.", "请联系核心系统运维人员并检查网络。netbank 会持续重试。"},
 		notMoreNodes,
 	},
+	SecretRefused: {
+		translated{"the secret for the core is not valid", "访问核心系统的凭据无效"},
+		translated{"The core refuses the secret in {name}, so payments at {nodes} are refused.", "核心系统拒绝 {name} 中的凭据，因此{nodes} 上的付款被拒绝。"},
+		translated{"Write a valid secret into the file. No restart is needed.", "请将有效的凭据写入该文件，无需重启。"},
+		notMoreNodes,
+	},
 	CoreStopped: {
 		translated{"debits are stopped, because the core's answers decide nothing", "核心系统的应答无法确定结果，已停止扣款"},
 		translated{"Several debits in a row were left in doubt, so new payments are refused. The last answer: {name}.", "连续多笔扣款结果未明，因此新的付款被拒绝。最近一次应答：{name}。"},

@@ -59,7 +59,7 @@ func Judge(now time.Time, seconds []Second, facts Facts, previous Verdict) Verdi
 
 // stops lists the causes under which nobody can pay, whether anybody tries or not.
 func stops() []Cause {
-	return []Cause{ClockWrong, Maintenance, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull}
+	return []Cause{ClockWrong, Maintenance, SecretRefused, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull}
 }
 
 // explains reports whether a fault that has been found takes the place of the diagnosis, which is then only its symptom.
@@ -68,7 +68,7 @@ func (j *judge) explains(diagnosis Finding) bool {
 		if f.Level == Failing {
 			return diagnosis.Level != Failing || f.Cause == diagnosis.Cause || slices.Contains(stops(), f.Cause)
 		}
-		return diagnosis.Level != Failing && diagnosis.Cause == Unexplained && f.Cause == NodeCutOff
+		return diagnosis.Level != Failing && diagnosis.Cause == Unexplained && slices.Contains([]Cause{NodeCutOff, SecretRefused}, f.Cause)
 	})
 }
 
@@ -141,7 +141,17 @@ func (j *judge) judgeFacts(latency time.Duration) {
 	if len(f.ClockWrong) > 0 {
 		j.add(Finding{Level: Failing, Cause: ClockWrong, Nodes: named(f.ClockWrong)})
 	}
+	var refused []uint32
+	for node, r := range f.Reports {
+		if r != nil && r.RefusedSecret != "" {
+			refused = append(refused, node)
+		}
+	}
+	if len(refused) > 0 {
+		j.add(Finding{Level: failingIf(f.CoreUnreachable), Cause: SecretRefused, Nodes: named(refused), Name: f.Reports[slices.Min(refused)].RefusedSecret})
+	}
 	switch {
+	case f.CoreUnreachable && len(refused) > 0:
 	case f.CoreUnreachable && f.CoreAnswer != "":
 		j.add(Finding{Level: Failing, Cause: CoreStopped, Name: f.CoreAnswer})
 	case f.CoreUnreachable:
@@ -160,8 +170,9 @@ func (j *judge) judgeFacts(latency time.Duration) {
 	j.judgeCalls(CodesFailing, func(r *NodeReport) Calls { return r.Codes })
 	j.judgeCalls(RiskFailing, func(r *NodeReport) Calls { return r.Risk })
 	j.judgeCalls(NoticesFailing, func(r *NodeReport) Calls { return r.Notices })
-	if len(f.CutOff) > 0 && !f.CoreUnreachable {
-		j.add(Finding{Level: Degraded, Cause: NodeCutOff, Nodes: named(f.CutOff)})
+	cutOff := slices.DeleteFunc(slices.Clone(f.CutOff), func(node uint32) bool { return slices.Contains(refused, node) })
+	if len(cutOff) > 0 && !f.CoreUnreachable {
+		j.add(Finding{Level: Degraded, Cause: NodeCutOff, Nodes: named(cutOff)})
 	}
 	if len(f.Down) > 0 {
 		j.add(Finding{Level: Degraded, Cause: NodeDown, Nodes: named(f.Down)})

@@ -182,6 +182,8 @@ type NodeReport struct {
 	Shedding    bool `json:"shedding,omitempty"`    // it refuses new payments to spare its processors
 	// SignInsStarved says that other programs leave too little processor time for checking passwords.
 	SignInsStarved bool `json:"signInsStarved,omitempty"`
+	// RefusedSecret names the file with a secret that the core refuses.
+	RefusedSecret string `json:"refusedSecret,omitempty"`
 	// Codes and Notices go to the message gateway. They count apart, because the notices of debits would hide rejected codes.
 	Codes   Calls `json:"codes,omitzero"`
 	Notices Calls `json:"notices,omitzero"`

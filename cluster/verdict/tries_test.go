@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"flag"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -70,6 +71,24 @@ func TestStoppedDebitsQuoteTheCoresAnswer(t *testing.T) {
 	b := newBank(1)
 	b.stays(t, CoreStopped, 5, inDoubt(1), fact(func(f *Facts) { f.CoreUnreachable, f.CoreAnswer = true, "response code A0" }))
 	b.says(t, Failing, "response code A0")
+}
+
+func TestARefusedSecretIsNotTheCoresFault(t *testing.T) {
+	f := func(level Level, unreachable bool, cutOff []uint32, want ...Cause) {
+		t.Helper()
+		j := judge{facts: Facts{CoreUnreachable: unreachable, CutOff: cutOff, Reports: map[uint32]*NodeReport{1: {}, 2: {RefusedSecret: "core.key"}}}}
+		j.judgeFacts(0)
+		var got []Cause
+		for _, found := range j.found {
+			got = append(got, found.Cause)
+		}
+		if !slices.Equal(got, want) || j.found[0].Level != level || !strings.Contains(j.found[0].Text(English).Cause, "core.key") {
+			t.Errorf("found %+v, want %v", j.found, want)
+		}
+	}
+	f(Failing, true, []uint32{2}, SecretRefused)
+	f(Degraded, false, []uint32{2}, SecretRefused)
+	f(Degraded, false, []uint32{2, 3}, SecretRefused, NodeCutOff)
 }
 
 func TestDeclinesAcrossCustomersAreAnOutage(t *testing.T) {

@@ -27,6 +27,7 @@ const (
 	ClockWrong      Cause = "clock-wrong"      // of Nodes
 	CoreUnreachable Cause = "core-unreachable" // from every node
 	CoreStopped     Cause = "core-stopped"     // debits are stopped because of the core's answer, which is Name
+	SecretRefused   Cause = "secret-refused"   // by the core, at Nodes; Name is the file at the first of them
 	CoreSilent      Cause = "core-silent"
 	ClassClosed     Cause = "class-closed" // Name is the class
 	Maintenance     Cause = "maintenance"  // a plan stops all payments; Name is the plan
@@ -70,9 +71,9 @@ const (
 // Causes lists all causes. Of two findings of one level, that with the earlier cause explains more and is named first.
 func Causes() []Cause {
 	return []Cause{
-		NoQuorum, NoLeader, ClockWrong, Maintenance, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull, OwnDelay, CoreErrors, InDoubt, CoreDeclines,
-		CoreSlow, CodesFailing, RiskFailing, ProxyUntrusted, ProxyMissing, TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded,
-		MessagesLimited, QueueLong, AtCeiling, AtCapacity, Held, Unexplained, Refusals, NoticesFailing, Stale, None,
+		NoQuorum, NoLeader, ClockWrong, Maintenance, SecretRefused, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull, OwnDelay, CoreErrors, InDoubt,
+		CoreDeclines, CoreSlow, CodesFailing, RiskFailing, ProxyUntrusted, ProxyMissing, TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff,
+		NodeDown, NodesOverloaded, MessagesLimited, QueueLong, AtCeiling, AtCapacity, Held, Unexplained, Refusals, NoticesFailing, Stale, None,
 	}
 }
 

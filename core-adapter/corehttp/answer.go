@@ -96,13 +96,17 @@ func (r *response) result(reference, paymentID string) (Result, error) {
 	default:
 		return res, nil
 	}
-	if r.status == http.StatusUnauthorized || r.status == http.StatusForbidden {
-		return Result{}, fmt.Errorf("corehttp: the core answered with HTTP status %d (%s); check this node's credentials", r.status, http.StatusText(r.status))
+	if refusesCredentials(r.status) {
+		return Result{}, fmt.Errorf("corehttp: the core answered with HTTP status %d (%s); %w", r.status, http.StatusText(r.status), ErrCredentials)
 	}
 	if r.isError() {
 		return Result{}, fmt.Errorf("corehttp: the answer has HTTP status %d and no result: %w", r.status, err)
 	}
 	return Result{}, fmt.Errorf("corehttp: %w: %w", coreadapter.ErrUnreadable, err)
+}
+
+func refusesCredentials(status int) bool {
+	return status == http.StatusUnauthorized || status == http.StatusForbidden
 }
 
 // isError reports whether the status promises no result. The status is 0 if the response was not HTTP.
@@ -218,6 +222,8 @@ func healthOf(r *response) error {
 	switch {
 	case r.malformed != nil:
 		err = r.malformed
+	case refusesCredentials(r.status):
+		return fmt.Errorf("corehttp: GET %s was answered with HTTP status %d, not 200; %w", PathHealth, r.status, ErrCredentials)
 	case r.status != http.StatusOK:
 		return fmt.Errorf("corehttp: GET %s was answered with HTTP status %d, not 200", PathHealth, r.status)
 	case err == nil && res.Status != StatusUp:

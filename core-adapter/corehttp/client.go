@@ -24,6 +24,8 @@ var (
 	ErrNoAnswer       = errors.New("corehttp: the core did not answer in time")
 	ErrConnectionLost = errors.New("corehttp: the connection to the core was lost before the answer")
 	ErrClosed         = errors.New("corehttp: the client was closed")
+	// ErrCredentials means that the core, its gateway or the token endpoint has refused the API key, the token or the client secret.
+	ErrCredentials = errors.New("check this node's credentials")
 )
 
 // Client is a connector to one core. It is safe for concurrent use.
@@ -46,7 +48,7 @@ type Client struct {
 	late    int     // connections that wait for a late answer
 	up      bool
 	cameUp  chan struct{} // closed and replaced when up becomes true
-	trouble string
+	trouble error
 }
 
 var (

@@ -202,8 +202,11 @@ func (c *Client) fetchToken(secret string) (*oauth2.Token, error) {
 		if slices.Contains(known, refused.ErrorCode) {
 			code = refused.ErrorCode
 		}
-		return nil, fmt.Errorf("--core-oauth-url answered with HTTP status %d (%s); check the client ID, the secret and the scope",
-			refused.Response.StatusCode, code)
+		remedy := errors.New("check the client ID, the secret and the scope")
+		if code == "invalid_client" || refused.Response.StatusCode == http.StatusUnauthorized {
+			remedy = ErrCredentials
+		}
+		return nil, fmt.Errorf("--core-oauth-url answered with HTTP status %d (%s); %w", refused.Response.StatusCode, code, remedy)
 	case err != nil && ctx.Err() != nil && !dialer.LookupFailed(err):
 		return nil, fmt.Errorf("--core-oauth-url did not answer within %v", tokenTimeout)
 	case errors.As(err, &network):

@@ -95,11 +95,8 @@ func (c *Client) checkHealth(k *conn) (_ *conn, err error) {
 func (c *Client) setHealth(err error) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	first := !c.up && c.trouble == ""
-	c.trouble = ""
-	if err != nil {
-		c.trouble = err.Error()
-	}
+	first := !c.up && c.trouble == nil
+	c.trouble = err
 	if c.up == (err == nil) {
 		return first
 	}
@@ -150,5 +147,15 @@ func (c *Client) Turned() <-chan struct{} { return c.turned }
 func (c *Client) Trouble() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.trouble
+	if c.trouble == nil {
+		return ""
+	}
+	return c.trouble.Error()
+}
+
+// Refused reports whether the last health check failed with ErrCredentials.
+func (c *Client) Refused() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return errors.Is(c.trouble, ErrCredentials)
 }

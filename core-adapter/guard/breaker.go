@@ -36,6 +36,7 @@ var ErrUndecided = errors.New("guard: the core's answers leave debits in doubt")
 type undecided struct{ error }
 
 func (undecided) Is(target error) bool { return target == ErrUndecided }
+func (u undecided) Unwrap() error      { return u.error }
 
 type breaker struct {
 	what     string        // it stops: debits or refunds

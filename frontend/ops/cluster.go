@@ -86,6 +86,8 @@ type ClusterNode struct {
 	CertificateEnd time.Time
 	// Warnings says what operators must see to at the node: other certificates that expire soon, its disk and its clock.
 	Warnings []string
+	// RefusedSecret names the node's file with a secret that the core refuses.
+	RefusedSecret string
 	// Draining is when the node was drained, in the journal's time, and DrainReason why; zero: it is not drained.
 	Draining    time.Time
 	DrainReason string

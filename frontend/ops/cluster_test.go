@@ -522,6 +522,12 @@ func TestANodeThatCannotReachTheCoreIsNamed(t *testing.T) {
 	if got := assess(m.nodes, since); len(got.Advice) != 1 || !strings.HasPrefix(got.Advice[0].Text, "No node reaches the core") {
 		t.Errorf("no node reaches the core, and the advice is %+v", got.Advice)
 	}
+	for i := range m.nodes {
+		m.nodes[i].RefusedSecret = "core.key"
+	}
+	if got := assess(m.nodes, since); len(got.Advice) != len(m.nodes) || !strings.Contains(got.Advice[0].Text, "Node 1: The core refuses the secret in core.key") {
+		t.Errorf("the core refuses every node's secret, and the advice is %+v", got.Advice)
+	}
 	s := nodeStatus{Status: Status{Ready: true, CutOff: []uint32{2, 4}, Reads: &ReadsStatus{Since: since}, Core: CoreStatus{Reachable: true}}}
 	s.adviseState()
 	if text := strings.Join(s.Advice, " "); !strings.Contains(text, "cannot reach the core: node 2, node 4") || !strings.Contains(text, "has not reached any coordinator since") {

@@ -131,7 +131,7 @@ func assess(nodes []ClusterNode, now time.Time) Members {
 		m.VotersUp = up
 	}
 	judgeQuorum(&m)
-	adviseCore(&m)
+	adviseCore(&m, nodes)
 	for i, n := range m.Nodes {
 		advise(&m, n, nodes[i], now)
 	}
@@ -203,12 +203,16 @@ func judgeQuorum(m *Members) {
 }
 
 // adviseCore says which nodes cannot reach the core. If none can, the core is to blame and not their networks.
-func adviseCore(m *Members) {
+func adviseCore(m *Members, nodes []ClusterNode) {
 	var cut sentences
 	others := false // that can reach it, or may be able to
-	for _, n := range m.Nodes {
+	for i, n := range m.Nodes {
 		switch {
 		case n.State == NodeDown:
+		case nodes[i].RefusedSecret != "":
+			refused := phrase.New("node.secret-refused", "service", phrase.Word("node.secret-refused", "core"), "file", nodes[i].RefusedSecret)
+			addAdvice(m, phrase.New(health.KeyNodeWarns, "n", n.Node, "text", refused), "")
+			others = true
 		case n.Core == nil || n.Core.Reachable:
 			others = true
 		default:

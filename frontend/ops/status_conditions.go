@@ -122,7 +122,8 @@ func (s *nodeStatus) adviseState() {
 	if s.leaving != nil {
 		s.advise(s.leaving)
 	}
-	if len(s.CutOff) > 0 && s.Core.Reachable { // otherwise it is hardly their networks, and a check has said it
+	secretRefused := slices.ContainsFunc(s.memberConditions(), func(c Condition) bool { return c.Code == health.SecretRefused })
+	if len(s.CutOff) > 0 && s.Core.Reachable && !secretRefused { // otherwise it is hardly their networks, and another condition says it
 		s.advise(phrase.New("advice.cut-off", "nodes", api.NodesOf(s.CutOff)))
 	}
 	if r := s.Reads; r != nil && r.Node == 0 {

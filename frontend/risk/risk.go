@@ -13,7 +13,9 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode"
 
@@ -84,6 +86,7 @@ type Config struct {
 type Engine struct {
 	config  Config
 	breaker breaker
+	refused atomic.Bool
 	checks  *prometheus.CounterVec
 	took    prometheus.Histogram
 }
@@ -139,6 +142,9 @@ func New(c Config) (*Engine, error) {
 
 // Silent reports whether the last checks have all ended without a decision.
 func (e *Engine) Silent() bool { return e.breaker.silent() }
+
+// Refused reports whether the engine has refused the token at the last check.
+func (e *Engine) Refused() bool { return e.refused.Load() }
 
 // Check asks the engine, and returns within the time limit. The rule comes with Deny, and fits into a journal.Denial.
 func (e *Engine) Check(q *Question) (o Outcome, rule string) {
@@ -197,6 +203,7 @@ func (e *Engine) post(q *Question) ([]byte, error) {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	answer, err := e.config.Transport.RoundTrip(r) // follows no redirect, which would carry the token elsewhere
+	e.refused.Store(err == nil && slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden}, answer.StatusCode))
 	var body []byte
 	if err == nil {
 		defer answer.Body.Close()

@@ -99,6 +99,7 @@ func (a *Agent) ownActivity() *verdict.NodeReport {
 		Shedding:       a.shedder.Part() > 0,
 		SignInsStarved: a.contention().Starved,
 		Risk:           a.riskCalls.Sum(),
+		RefusedSecret:  a.refusedCoreSecret(),
 	}
 	r.Codes, r.Notices = a.messages.Calls()
 	if pages := a.pages.Load(); pages != nil {

@@ -66,6 +66,9 @@ func clusterNodeOf(n *membership.NodeStatus) ops.ClusterNode {
 		Draining: n.Draining, DrainReason: n.DrainReason, Left: n.Left, Ready: n.Ready, NotReady: n.NotReady, Serving: n.Serving,
 		NotReadyPhrases: n.NotReadyPhrases, WarningPhrases: n.WarningPhrases, Load: n.Pressure,
 	}
+	if n.Activity != nil {
+		node.RefusedSecret = n.Activity.RefusedSecret
+	}
 	if n.Core != nil {
 		core := ops.CoreStatusOf(*n.Core)
 		node.Core = &core

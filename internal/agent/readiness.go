@@ -57,7 +57,9 @@ func (a *Agent) checks() []ops.Check {
 func (a *Agent) checkCore() error {
 	var f *ops.Fault
 	s, address := a.node.Status(), a.config.CoreAddress()
-	switch {
+	switch file := a.refusedCoreSecret(); {
+	case file != "" && a.link.Up() == 0:
+		f = ops.NewFault(phrase.New("check.secret-refused", "file", file), phrase.New("check.do.secret"))
 	case a.link.Suspended() && errors.Is(a.link.Unreadable(), guard.ErrUndecided):
 		f = ops.NewFault(phrase.New("check.core-undecided", "address", address, "error", a.link.Unreadable()), phrase.New("check.do.core-answer"))
 	case a.link.Suspended():

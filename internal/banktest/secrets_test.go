@@ -5,7 +5,9 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,5 +46,41 @@ func TestReplacedTokenReachesTheGatewayAndTheRiskEngineWithoutARestart(t *testin
 			}
 		}
 		b.Operate(0, []string{"status"}, "--risk-token-file", "is empty")
+	})
+}
+
+func TestStatusNamesTheFileOfASecretThatIsRefused(t *testing.T) {
+	Simulate(t, func(m Machine) {
+		b := Prepare(m, 2)
+		var status atomic.Int64
+		engine := b.Serve(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(int(status.Load()))
+			io.WriteString(w, `{"result":{"decision":"allow"}}`)
+		}))
+		file := filepath.Join(m.TempDir(), "token")
+		must(m, os.WriteFile(file, []byte("first"), 0o600))
+		b.Dev.TOTPMax = "CNY=1.00"
+		b.OpenGateway()
+		b.Flags = []string{"--message-gateway-token-file", file, "--risk-url", engine, "--risk-token-file", file}
+		b.Open()
+		named := func(service string, code int64) {
+			time.Sleep(time.Second)
+			said := b.Operate(0, []string{"status", "--json"})
+			if strings.Contains(said, service+" refuses the secret in "+file) != (code == http.StatusUnauthorized) {
+				m.Errorf("the %s answers with %d, and status says %s", service, code, said)
+			}
+		}
+		for i, code := range []int64{http.StatusUnauthorized, http.StatusInternalServerError} {
+			status.Store(http.StatusOK)
+			b.Gateway.Refusal.Store(code)
+			page := askForCode(b, i)
+			named("message gateway", code)
+			b.Gateway.Refusal.Store(0)
+			time.Sleep(10 * time.Second)
+			status.Store(code)
+			texts, _ := b.Gateway.Texts(b.Demo.Customers[i].Phone)
+			page.submit("/code", map[string]string{"code": texts[0][:6]})
+			named("risk engine", code)
+		}
 	})
 }

@@ -191,6 +191,12 @@ func (c *Connector) Trouble() string {
 	return fmt.Sprintf("primary: %s; standby: %s", primary, standby)
 }
 
+// Refused reports whether the address in use refuses this node's credentials.
+func (c *Connector) Refused() bool {
+	used, ok := c.used().(interface{ Refused() bool })
+	return ok && used.Refused()
+}
+
 // Close implements coreadapter.Connector.
 func (c *Connector) Close() error {
 	c.cancel()

@@ -14,6 +14,7 @@ const (
 	ClassClosed       Code = "class-closed"
 	KeyRotationDone   Code = "key-rotation-done"
 	Other             Code = "other"
+	SecretRefused     Code = "secret-refused"
 	SettingsDiffer    Code = "settings-differ"
 	StandbyPassedOver Code = "standby-passed-over"
 )
@@ -115,6 +116,7 @@ var table = []Row{
 
 	// Keys and certificates.
 	row("bad-file", Warning, Node, "node.bad-file"),
+	row(SecretRefused, Warning, Node, "check.secret-refused", "node.secret-refused"),
 	row("certificate-expires", Warning, Node, "node.certificate.expires", "node.certificate.expired"),
 	row("node-certificate-expires", Warning, Cluster, "advice.certificate-expires", "advice.certificate-expired"),
 	row("authority-expires", Warning, Cluster, "advice.authority-expires"),
