@@ -111,12 +111,36 @@ func TestFailStop_SingleNodeWaitsForASlowDisk(t *testing.T) {
 		select {
 		case err := <-alone.log.fatal:
 			t.Fatalf("the node ended: %v", err)
-		case <-time.After(SilenceLeaderMax + time.Second):
+		case <-time.After(SilenceFollowerMax + time.Second):
 		}
 		close(d.hang)
 		if _, err := waiting.Wait(); err != nil {
 			t.Error(err)
 		}
+	})
+}
+
+func TestFailStop_LeaderWaitsForItsDiskUntilOthersCanReplaceIt(t *testing.T) {
+	t.Parallel()
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		d := withDisks(t, c)
+		propose(t, c.leader().Replica, partner())
+		c.same()
+		leader := c.leader()
+		down := c.others(leader)[0].cfg.Node
+		c.stop(down)
+		d.fault[leader.cfg.Node].Store(&errHang)
+		leader.Propose(encode(t, customer(1)))
+		select {
+		case err := <-leader.log.fatal:
+			t.Errorf("the leader ended, although one voter cannot elect another: %v", err)
+		case <-time.After(SilenceFollowerMax + time.Second):
+			c.open(down)
+			fatal := leader.log.told(t)
+			wantError(t, fatal, fatal, "the leader may wait 3s")
+		}
+		close(d.hang)
 	})
 }
 

@@ -14,8 +14,8 @@ import (
 
 // How long one operation on the log may take, and how often the watchdog checks. hashicorp/raft continues to send
 // heartbeats while its log hangs, so no other leader is elected: the leader's process must end. A follower that hangs
-// does not affect the others, so it gets more time. So does a leader that no other node could replace: ending it would
-// turn a slow disk or an overloaded machine into a closed bank.
+// does not affect the others, so it gets more time. A leader that no other node could replace is not ended: that would
+// turn a pause of the disk into a closed bank.
 const (
 	SilenceLeaderMax   = 3 * time.Second
 	SilenceFollowerMax = 15 * time.Second
@@ -74,7 +74,7 @@ type failStopLog struct {
 	path    string
 	logger  *slog.Logger
 	fatal   *fatalOnce
-	blocks  func() bool // this node leads and others could replace it, but not while it sends heartbeats
+	leads   func() (leading, replaceable bool)
 	floor   func() (newest, older uint64, local bool)
 	stored  moment // when a command was last appended; at first, when the log was opened
 	appends stopwatch
@@ -168,14 +168,32 @@ func (g *failStopLog) watch(stop <-chan struct{}) {
 // tick checks once. If the process was suspended, for example by a debugger or the migration of a virtual machine, the
 // disk may have answered in the meantime. So a long gap between two checks counts as a short one.
 func (g *failStopLog) tick(elapsed time.Duration) {
+	name, took := g.slowest(min(elapsed, 2*watchdogInterval))
 	limit, role := SilenceFollowerMax, "this node"
-	if g.blocks() {
+	if leading, replaceable := g.leads(); leading {
+		if !replaceable {
+			return
+		}
 		limit, role = SilenceLeaderMax, "the leader"
 	}
-	if name, took := g.slowest(min(elapsed, 2*watchdogInterval)); took >= limit {
+	if took >= limit {
 		g.fatal.report(fmt.Errorf("replica: %s under %s has not returned for %v, and %s may wait %v; check the disk, then start this node again: everything acknowledged is on the disks of a majority of the nodes",
 			name, g.path, took.Round(watchdogInterval), role, limit))
 	}
+}
+
+// leads reports whether this node leads, and whether the other voters that answer it are a quorum without it.
+func (r *Replica) leads() (leading, replaceable bool) {
+	if _, leading := r.Leadership(); !leading {
+		return false, false
+	}
+	members, answering := r.Members(), 0
+	for _, m := range members {
+		if m.Voter && !m.Self && time.Since(m.Contact) < r.timing.heartbeat {
+			answering++
+		}
+	}
+	return true, answering > voters(members)/2
 }
 
 func (g *failStopLog) slowest(elapsed time.Duration) (name string, took time.Duration) {

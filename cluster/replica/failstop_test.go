@@ -52,9 +52,9 @@ func newFailStopFixture(fail func(string) error) *failStopFixture {
 	b := &failStopFixture{}
 	b.failStopLog = &failStopLog{
 		disk: faultyLog{raft.NewInmemStore(), fail}, path: "data/log", logger: testLogger(),
-		fatal:  newFatalOnce(func(err error) { b.told = err }),
-		blocks: func() bool { return b.leader },
-		floor:  func() (uint64, uint64, bool) { return b.floors[0], b.floors[1], !b.foreign },
+		fatal: newFatalOnce(func(err error) { b.told = err }),
+		leads: func() (bool, bool) { return b.leader, true },
+		floor: func() (uint64, uint64, bool) { return b.floors[0], b.floors[1], !b.foreign },
 	}
 	b.enter(running)
 	return b

@@ -117,7 +117,7 @@ func (r *Replica) openParts(hooks testHooks) error {
 	if err := r.openEvents(); err != nil {
 		return unwritable(r.directory.path, err)
 	}
-	r.failStop = &failStopLog{disk: r.disk, path: path, logger: r.cfg.Logger, fatal: r.fatal, floor: r.floor, blocks: func() bool { return false }}
+	r.failStop = &failStopLog{disk: r.disk, path: path, logger: r.cfg.Logger, fatal: r.fatal, floor: r.floor, leads: r.leads}
 	r.elections = &elections{StableStore: r.failStop, raft: &r.started}
 	r.machine = &stateMachine{
 		dir: filepath.Join(r.directory.path, stateName), limits: r.cfg.Limits, size: r.cfg.storeSize(), logger: r.cfg.Logger,
@@ -182,7 +182,6 @@ func (r *Replica) startRaft() error {
 	}
 	r.raft = started
 	r.started.Store(started)
-	r.failStop.blocks = func() bool { return started.State() == raft.Leader && voters(r.Members()) > 1 }
 	r.failStop.enter(running)
 	r.stopped.Go(func() { r.failStop.watch(r.unwatch) })
 	r.stopped.Go(r.runSnapshotter)
