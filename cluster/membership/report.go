@@ -18,6 +18,7 @@ import (
 	"netbank/cluster/capacity"
 	"netbank/cluster/expiry"
 	"netbank/cluster/journal"
+	"netbank/cluster/outlier"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 	"netbank/cluster/scaling/expansion"
@@ -75,6 +76,8 @@ type report struct {
 	Pressure *expansion.Pressure `json:"pressure,omitempty"`
 	// Activity is what has come to its listeners.
 	Activity *verdict.NodeReport `json:"activity,omitempty"`
+	// Outlier is how it fares with what it needs in order to serve.
+	Outlier map[outlier.Cause]outlier.Report `json:"outlier,omitempty"`
 	// Expiring is what ends soon. The leader reports that of the whole cluster.
 	Expiring []expiry.Item `json:"expiring,omitempty"`
 	// DiskFull says that the node has no room for imports.
@@ -106,6 +109,8 @@ type leaderState struct {
 	Checksums map[string]uint32 `json:"alike,omitempty"`
 	// Standbys is the leader's LocalStatus.Standbys.
 	Standbys map[journal.NodeID]bool `json:"standbys,omitempty"`
+	// PassedOver is the leader's LocalStatus.PassedOver.
+	PassedOver map[journal.NodeID]outlier.Cause `json:"passedOver,omitempty"`
 	// Operators says that it takes forwarded requests of operators.
 	Operators bool `json:"operators,omitempty"`
 	// Journal is the version that the journal needs.

@@ -8,6 +8,7 @@ import (
 	"netbank/cluster/capacity"
 	"netbank/cluster/expiry"
 	"netbank/cluster/journal"
+	"netbank/cluster/outlier"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 	"netbank/cluster/scaling/expansion"
@@ -32,12 +33,16 @@ type LocalStatus struct {
 	Activity *verdict.NodeReport // what has come to its listeners
 	Expiring []expiry.Item       // what ends soon; while the node leads, in the whole cluster
 
+	Outlier map[outlier.Cause]outlier.Report // how it fares with what it needs in order to serve
+
 	// The following are reported only while the node leads.
 	CoreSilent bool                    // the core does not answer the calls that it gets
 	Checksums  map[string]uint32       // of the settings that must be the same on all nodes, by name
 	Verdict    *verdict.Report         // on the whole cluster; nil: none has been made yet
 	Capacity   *capacity.Report        // plans, grants and the load; nil: the same
 	Standbys   map[journal.NodeID]bool // which standby workers are to be active; one that is missing stays as it is
+
+	PassedOver map[journal.NodeID]outlier.Cause // the nodes that are not to be ready, and why
 }
 
 // LeaderReport is what the leader has last reported to this follower.
@@ -50,6 +55,7 @@ type LeaderReport struct {
 	Verdict    *verdict.Report
 	Capacity   *capacity.Report
 	Standbys   map[journal.NodeID]bool
+	PassedOver map[journal.NodeID]outlier.Cause
 	// Journal is the version that the leader's journal needs; 0 if it does not say.
 	Journal uint32
 }
@@ -74,7 +80,7 @@ func (mb *Member) updateReport(localStatus func(*cluster.Status) LocalStatus) {
 		Pressure: local.Pressure, Serving: local.Serving && !local.Idle, Customers: reachableAddr(local.Customers), Partners: reachableAddr(local.Partners),
 		Ready: len(local.NotReady) == 0 && !local.Idle, Standby: local.Standby, Idle: local.Idle,
 		Expiring: local.Expiring, DiskFull: status.Replica.DiskNearlyFull(),
-		Left: local.Left, Warnings: local.Warnings, Activity: local.Activity,
+		Left: local.Left, Warnings: local.Warnings, Activity: local.Activity, Outlier: local.Outlier,
 		NotReadyPhrases: encodePhrases(local.NotReadyPhrases), WarningPhrases: encodePhrases(local.WarningPhrases),
 	}
 	for _, f := range stored.Fingerprints() {
@@ -108,7 +114,7 @@ func (mb *Member) leaderState(m *journal.Membership, s *cluster.Status, local *L
 	return &leaderState{
 		Authorities: certificates, Issuer: peer.Fingerprint(issuer.Fingerprint).String(), Verdict: local.Verdict, Capacity: local.Capacity,
 		Coordinators: mb.members.Load().updatedBy(m).coordinators(0), CoreShut: s.CoreShut, CoreSilent: local.CoreSilent, Checksums: local.Checksums,
-		Operators: true, Standbys: local.Standbys, Journal: version,
+		Operators: true, Standbys: local.Standbys, PassedOver: local.PassedOver, Journal: version,
 	}
 }
 
@@ -160,6 +166,7 @@ func (mb *Member) LeaderReport() LeaderReport {
 	if l := a.Led; l != nil {
 		r.CoreShut, r.CoreSilent, r.Checksums, r.Verdict = l.CoreShut, l.CoreSilent, l.Checksums, l.Verdict
 		r.Capacity, r.Standbys, r.Journal = l.Capacity, l.Standbys, l.Journal
+		r.PassedOver = l.PassedOver
 	}
 	return r
 }

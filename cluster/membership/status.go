@@ -6,6 +6,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/cluster/outlier"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
@@ -39,6 +40,7 @@ type NodeStatus struct {
 	Left               *int64
 	Pressure           *expansion.Pressure
 	Activity           *verdict.NodeReport
+	Outlier            map[outlier.Cause]outlier.Report
 	Stopping           bool // it is being stopped in order, or has been
 
 	NotReadyPhrases, WarningPhrases []*phrase.Phrase // one for each text of NotReady and Warnings
@@ -131,6 +133,7 @@ func (mb *Member) addReports(all []NodeStatus) {
 		n.Version, n.Operator, n.CertificateEnd, n.Warnings, n.Core = a.Version, a.Operator, a.CertificateEnd, a.Warnings, &core
 		n.Activity, n.Stopping, n.WarningPhrases = a.Activity, a.Stopping, decodePhrases(a.WarningPhrases, a.Warnings)
 		n.Standby, n.Idle = a.Standby, a.Idle
+		n.Outlier = a.Outlier
 		if n.Up || n.Since.IsZero() { // the last report of a node that is down is out of date
 			n.Ready, n.NotReady, n.Serving, n.Left, n.Pressure = a.Ready, a.NotReady, a.Serving, a.Left, a.Pressure
 			n.NotReadyPhrases = decodePhrases(a.NotReadyPhrases, a.NotReady)

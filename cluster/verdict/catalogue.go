@@ -242,7 +242,7 @@ var catalogue = map[Cause]entry{
 	SignInsStarved: {
 		translated{"other programs slow down sign-ins on {nodes}", "{nodes} 上的其他程序拖慢了登录"},
 		translated{"On {nodes}, other programs take the processors, so that checking a password takes a second or more.", "{nodes} 的处理器被其他程序占用，校验一个密码需要一秒以上。"},
-		translated{"Find them with `top`, and stop them. `netbank node drain NODE --reason \"busy\"` keeps customers away meanwhile.", "请用 `top` 找出并停止这些程序。在此期间可用 `netbank node drain NODE --reason \"busy\"` 将客户引开。"},
+		translated{"Find them with `top`, and stop them. Meanwhile the leader passes such a node over, if half of the nodes can serve instead.", "请用 `top` 找出并停止这些程序。在此期间，只要有一半节点可以接替，主节点就会跳过这样的节点。"},
 		translated{"A higher level: the core is not the cause.", "提高档位：原因不在核心系统。"},
 	},
 	NodeCutOff: {

@@ -157,3 +157,26 @@ func TestProxy_UsesTheCurrentCredentials(t *testing.T) {
 		}
 	}
 }
+
+func TestConnect_GoesTheWayOfARequestAndSendsNone(t *testing.T) {
+	n := newNetwork(t)
+	n.server.Config.Handler = http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a request was sent") })
+	trusting := n.server.Client().Transport.(*http.Transport)
+	connect := func(template *http.Transport, address string, p *Proxy) error {
+		to, _ := url.Parse(address)
+		return Connect(t.Context(), NewTransport(template, nil, p), to)
+	}
+	if err := connect(trusting, receiver, mustProxy(t, n.proxy.URL, credentials)); err != nil || n.tunnels.Load() != 1 {
+		t.Errorf("%v, %d tunnels", err, n.tunnels.Load())
+	}
+	var refused *RefusedError
+	if err := connect(trusting, receiver, mustProxy(t, n.proxy.URL, "bank:wrong")); !errors.As(err, &refused) {
+		t.Errorf("with a wrong password: %v", err)
+	}
+	if err := connect(trusting, n.server.URL, nil); err != nil {
+		t.Error(err)
+	}
+	if err := connect(new(http.Transport), n.server.URL, nil); err == nil || !strings.Contains(Failure(err), "certificate") {
+		t.Errorf("without the authority: %v", err)
+	}
+}

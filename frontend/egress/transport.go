@@ -70,18 +70,47 @@ func dialing(template *http.Transport, resolver *dialer.Resolver, allowed func(n
 	return t
 }
 
+// route returns the way to a URL, and what is dialled on it.
+func (t *Transport) route(to *url.URL) (via *http.Transport, dialled *url.URL, _ error) {
+	switch {
+	case to.Scheme == "http":
+		return t.plain, to, nil
+	case to.Scheme != "https":
+		return nil, nil, fmt.Errorf("%w: %s", ErrAddress, to.Scheme)
+	case t.proxy != nil && t.proxy.serves(to):
+		return t.tunnel, t.proxy.address, nil
+	}
+	return t.secure, to, nil
+}
+
+// Connect opens a new connection as a request to a URL would, with its tunnel and its TLS handshake, and closes it without a
+// request. The transport must be a *Transport or an *http.Transport.
+func Connect(ctx context.Context, transport http.RoundTripper, to *url.URL) error {
+	switch t := transport.(type) {
+	case *Transport:
+		via, dialled, err := t.route(to)
+		if err != nil {
+			return err
+		}
+		if err := Connect(ctx, via, to); err != nil {
+			return t.resolver.Explain(dialled.String(), err)
+		}
+		return nil
+	case *http.Transport:
+		conn, err := t.NewClientConn(ctx, to.Scheme, net.JoinHostPort(to.Hostname(), to.Port()))
+		if err == nil {
+			conn.Close()
+		}
+		return err
+	}
+	return fmt.Errorf("egress: a %T cannot connect without a request: %w", transport, errors.ErrUnsupported)
+}
+
 // RoundTrip implements http.RoundTripper.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	via := t.secure
-	dialled := r.URL
-	switch {
-	case r.URL.Scheme == "http":
-		via = t.plain
-	case r.URL.Scheme != "https":
-		return nil, fmt.Errorf("%w: %s", ErrAddress, r.URL.Scheme)
-	case t.proxy != nil && t.proxy.serves(r.URL):
-		via = t.tunnel
-		dialled = t.proxy.address
+	via, dialled, err := t.route(r.URL)
+	if err != nil {
+		return nil, err
 	}
 	answer, err := via.RoundTrip(r)
 	if err != nil {

@@ -386,3 +386,37 @@ func TestAFewFailingNumbers_HoldUpNeitherOthersNorAStop(t *testing.T) {
 	f(1, 401, nil, ErrDown, true)
 	f(1, 0, errors.New("connection refused"), ErrDown, true)
 }
+
+func TestOnCall_IsNotToldOfFailuresThatMayBeTheMessages(t *testing.T) {
+	f := func(status, numbers int, want string) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			var told atomic.Value
+			told.Store("nothing")
+			g, err := New(Config{
+				URL: "https://gateway.example/messages", Logger: slog.New(slog.DiscardHandler),
+				Transport: &far{answer: func(int) (*http.Response, error) { return says(status) }},
+				OnCall:    func(failed bool) { told.Store(fmt.Sprint("failed: ", failed)) },
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer g.Close()
+			g.Offer(t.Context(), message)
+			for i := range numbers {
+				_ = g.Send(message.For(strconv.Itoa(i), fmt.Sprint("+861380000000", i))) // refused once the gateway counts as down
+			}
+			time.Sleep(TryFor)
+			if got := told.Load(); got != want {
+				t.Errorf("status %d for a notice and %d numbers: %v, want %s", status, numbers, got, want)
+			}
+		})
+	}
+	const onlyTheNotice = 0
+	f(http.StatusAccepted, onlyTheNotice, "failed: false")
+	f(http.StatusUnauthorized, onlyTheNotice, "failed: true")
+	f(http.StatusInternalServerError, FailuresMax, "failed: true")
+	f(http.StatusInternalServerError, FailuresMax-1, "nothing")
+	f(http.StatusUnprocessableEntity, FailuresMax, "nothing")
+	f(http.StatusTooManyRequests, FailuresMax, "nothing")
+}

@@ -26,6 +26,9 @@ func (g *Gateway) Offer(ctx context.Context, m Message) Answer {
 	if g.onOffer != nil && !a.throttled && ctx.Err() == nil {
 		g.onOffer(m.ID, m.To, !a.Taken)
 	}
+	if telling := a.Taken || a.unreachable; telling && ctx.Err() == nil {
+		g.onCall(!a.Taken)
+	}
 	return a
 }
 

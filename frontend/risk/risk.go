@@ -78,6 +78,8 @@ type Config struct {
 	Transport  http.RoundTripper // nil means TLS 1.2 or newer, and http to loopback only
 	// OnCheck, unless it is nil, is told of each check. One has failed if it got no decision, for whatever reason.
 	OnCheck func(id journal.PaymentID, customer journal.CustomerID, failed bool)
+	// OnCall, unless it is nil, is told of each call that got a decision, or has failed as one with any other question would have.
+	OnCall func(failed bool)
 	// CurrentToken, unless it is nil, is asked for each request, in place of Token.
 	CurrentToken func() string
 }
@@ -89,6 +91,8 @@ type Engine struct {
 	refused atomic.Bool
 	checks  *prometheus.CounterVec
 	took    prometheus.Histogram
+
+	failedFor atomic.Uint64 // the customer whose call was the last to fail
 }
 
 // CheckURL refuses the address of an engine if it is malformed, or if questions would travel to it unencrypted.
@@ -116,6 +120,9 @@ func New(c Config) (*Engine, error) {
 	}
 	if c.CurrentToken == nil {
 		c.CurrentToken = func() string { return c.Token }
+	}
+	if c.OnCall == nil {
+		c.OnCall = func(bool) {}
 	}
 	e := &Engine{
 		config: c,
@@ -145,6 +152,12 @@ func (e *Engine) Silent() bool { return e.breaker.silent() }
 
 // Refused reports whether the engine has refused the token at the last check.
 func (e *Engine) Refused() bool { return e.refused.Load() }
+
+// Connect finds out whether the engine can be reached. It sends no request.
+func (e *Engine) Connect(ctx context.Context) error {
+	to, _ := url.Parse(e.config.URL) // New has checked it
+	return egress.Connect(ctx, e.config.Transport, to)
+}
 
 // Check asks the engine, and returns within the time limit. The rule comes with Deny, and fits into a journal.Denial.
 func (e *Engine) Check(q *Question) (o Outcome, rule string) {
@@ -183,10 +196,21 @@ func (e *Engine) decide(q *Question) (decision, reason string) {
 		decision, reason, err = readAnswer(body)
 	}
 	e.took.Observe(time.Since(began).Seconds())
+	e.reportCall(q, err)
 	if e.breaker.record(err, time.Now()) {
 		e.config.Logger.Warn("risk: the engine has given no decision; this is logged once a minute at most", "kind", q.Kind.String(), "error", err)
 	}
 	return decision, reason
+}
+
+// reportCall calls OnCall. One customer's failures in a row count once, because the engine may hang on a question that is repeated.
+func (e *Engine) reportCall(q *Question, err error) {
+	switch customer := uint64(q.Customer); {
+	case err == nil:
+		e.config.OnCall(false)
+	case errors.Is(err, errToken), errors.Is(err, errAway) && e.failedFor.Swap(customer) != customer:
+		e.config.OnCall(true)
+	}
 }
 
 // post returns the body of the engine's answer. No error quotes that, since it may repeat the question.
@@ -216,6 +240,8 @@ func (e *Engine) post(q *Question) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %s", errAway, egress.Failure(err))
 	case answer.StatusCode == http.StatusTooManyRequests, answer.StatusCode >= http.StatusBadGateway:
 		return nil, fmt.Errorf("%w: status %d", errAway, answer.StatusCode)
+	case answer.StatusCode == http.StatusUnauthorized:
+		return nil, errToken
 	case answer.StatusCode != http.StatusOK:
 		return nil, fmt.Errorf("status %d; see the engine's log, --risk-url and --risk-token-file", answer.StatusCode)
 	}
@@ -259,6 +285,8 @@ func (q *Question) encode() []byte {
 	body, _ := json.Marshal(map[string]input{"input": in}) // numbers and texts can always be encoded
 	return body
 }
+
+var errToken = errors.New("status 401; see the engine's log and --risk-token-file")
 
 var errUndecided = errors.New(`the answer has no result.decision "allow", "deny" or "step-up"; check the path in --risk-url, and the policy's default`)
 

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -173,4 +174,25 @@ func FuzzAnswer(f *testing.F) {
 			t.Errorf("the journal would refuse the rule %q", rule)
 		}
 	})
+}
+
+func TestOnCall_IsNotToldOfFailuresThatMayBeTheQuestions(t *testing.T) {
+	f := func(status int, body string, customers []journal.CustomerID, want ...bool) {
+		t.Helper()
+		var got []bool
+		e := newEngine(t, Config{Transport: &fake{status: status, body: body}, OnCall: func(failed bool) { got = append(got, failed) }})
+		for _, customer := range customers {
+			e.Check(&Question{Kind: journal.CheckedDebit, Customer: customer})
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%d %s for the customers %v: failed %v, want %v", status, body, customers, got, want)
+		}
+	}
+	same, different := []journal.CustomerID{1, 1}, []journal.CustomerID{1, 2}
+	f(200, `{"result":{"decision":"deny"}}`, different, false, false)
+	f(200, `{}`, different)
+	f(500, ``, different)
+	f(503, ``, different, true, true)
+	f(503, ``, same, true)
+	f(401, ``, same, true, true)
 }

@@ -87,6 +87,8 @@ func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 		CoreSilent: a.judgedSilent(), Checksums: c.SettingChecksums(), Activity: a.ownActivity(), Verdict: a.monitor.Report(), Capacity: a.capacity.Report(),
 	}
 	local.Expiring = a.expiries.Report()
+	local.Outlier = a.outliers.reports()
+	local.PassedOver = a.updateOutliers()
 	local.Standby, local.Idle = c.Standby, a.drainState.idle.Load()
 	if a.standbys != nil {
 		local.Standbys = a.standbys.assign()
@@ -97,7 +99,7 @@ func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 		var fault *ops.Fault
 		if err := check.Ask(); err != nil && check.Name != standbyCheck && !(errors.As(err, &fault) && fault.Serves) { // as in /readyz
 			local.NotReadyPhrases = append(local.NotReadyPhrases, phrase.Quote(err))
-			faulty = faulty || check.Name == leaderCheck || check.Name == coreCheck
+			faulty = faulty || check.Name == leaderCheck || check.Name == coreCheck || check.Name == outlierCheck
 		}
 	}
 	a.drainState.setFaulty(open && faulty)

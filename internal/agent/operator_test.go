@@ -72,7 +72,7 @@ func TestOperatorPortAnswersWithoutALeader(t *testing.T) {
 	if a.files, err = certs.Open(&a.config, logger); err != nil {
 		t.Fatal(err)
 	}
-	a.messages = messages.New(&a.config, a.registry, logger)
+	a.messages = messages.New(&a.config, &a.outliers.gateway, a.registry, logger)
 	a.rotation = keys.NewRotation(key, "", node, nil, logger)
 	a.expiries = certs.NewExpiries(a.files, node, nil, a.registry)
 	if err := a.openOperator(ctx); err != nil {

@@ -44,7 +44,7 @@ func (a *Agent) checks() []ops.Check {
 		}},
 	}
 	if a.member != nil {
-		checks = append(checks, ops.Check{Name: "member", Ask: a.member.CheckJoined})
+		checks = append(checks, ops.Check{Name: "member", Ask: a.member.CheckJoined}, ops.Check{Name: outlierCheck, Ask: a.outliers.check})
 	}
 	if a.config.Standby {
 		checks = append(checks, ops.Check{Name: standbyCheck, Ask: a.checkStandby})

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"strconv"
+	"time"
 
 	"netbank/cluster/journal"
 	"netbank/frontend/risk"
@@ -20,6 +21,7 @@ func (a *Agent) openRisk() error {
 		OnCheck: func(id journal.PaymentID, customer journal.CustomerID, failed bool) {
 			a.riskCalls.Record(id, strconv.FormatUint(uint64(customer), 10), failed)
 		},
+		OnCall: func(failed bool) { a.outliers.risk.RecordWork(time.Now(), failed) },
 	})
 	a.risk.Store(engine)
 	return err

@@ -49,7 +49,7 @@ var table = []Row{
 	row("snapshot-damaged", Warning, Node, "advice.snapshot-damaged"),
 	row("inodes-low", Warning, Node, "advice.inodes"),
 	row("load-shedding", Warning, Node, "node.shedding"),
-	row("processors-contended", Warning, Node, "node.contention"),
+	row("processors-contended", Warning, Node, "node.contention", "check.starved"),
 	row("hash-self-test-failed", Warning, Node, "node.hash-self-test"),
 	row("log-lines-dropped", Warning, Node, "node.log-dropped"),
 	row("name-server-slow", Warning, Node, "node.name-server"),
@@ -101,8 +101,8 @@ var table = []Row{
 	row("bottleneck", Note, Cluster, "advice.bottleneck"),
 
 	// Other services.
-	row("gateway-failing", Warning, Node, "node.gateway"),
-	row("risk-engine-silent", Warning, Node, "node.risk-silent"),
+	row("gateway-failing", Warning, Node, "node.gateway", "check.no-gateway"),
+	row("risk-engine-silent", Warning, Node, "node.risk-silent", "check.no-risk-engine"),
 	row("notices-late", Warning, Cluster, "node.notices-late"),
 	row("notices-lost", Warning, Cluster, "node.notices-lost"),
 	row("webhooks-late", Warning, Cluster, "advice.webhooks-late"),

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/cluster/outlier"
 	"netbank/cluster/verdict"
 	"netbank/frontend/customer"
 	"netbank/frontend/egress"
@@ -27,6 +29,7 @@ const (
 // Service has a node's client of the gateway, and its senders of notices. It can be asked before they are started.
 type Service struct {
 	config      *config.Config
+	tracker     *outlier.Tracker
 	registry    prometheus.Registerer
 	logger      *slog.Logger
 	gateway     atomic.Pointer[message.Gateway]   // nil: there is none
@@ -38,8 +41,8 @@ type Service struct {
 }
 
 // New returns a Service that sends nothing before Open.
-func New(c *config.Config, registry prometheus.Registerer, logger *slog.Logger) *Service {
-	return &Service{config: c, registry: registry, logger: logger}
+func New(c *config.Config, tracker *outlier.Tracker, registry prometheus.Registerer, logger *slog.Logger) *Service {
+	return &Service{config: c, tracker: tracker, registry: registry, logger: logger}
 }
 
 // Gateway returns the client of the gateway; nil: there is none, or not yet.
@@ -60,6 +63,7 @@ func (s *Service) Open(token func() string, proxy *egress.Proxy) (customer.Messe
 		URL: c.MessageGateway, CurrentToken: token, Proxy: proxy, Transport: c.Lab.Transport(), Registerer: s.registry, Logger: s.logger,
 		Senders: messageSenders, QueueMax: WaitingMax,
 		OnSend: func(to string, failed bool) { s.codeCalls.Record(to, to, failed) }, OnOffer: s.noticeCalls.Record,
+		OnCall: func(failed bool) { s.tracker.RecordWork(time.Now(), failed) },
 	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("bank: %w", err)
