@@ -77,44 +77,52 @@ func Decide(now time.Time, nodes []Node, previous Decision) Decision {
 			f.out = true
 			f.backoff = min(max(2*f.backoff, backoffMin), backoffMax)
 		}
-		if f.out && next.PassedOver[f.node] == "" {
+		// A starved node's calls time out too.
+		if named := next.PassedOver[f.node] == Processor; f.out && !named {
 			next.PassedOver[f.node] = f.cause
 		}
 	}
 	return next
 }
 
-// updateFaults applies the nodes' reports. Processor comes first, because a starved node's calls time out too.
-func updateFaults(now time.Time, nodes []Node, previous []fault) (faults []fault) {
+// updateFaults applies the nodes' reports. It remembers the faults of absent nodes too, because a starved one often loses its stream.
+func updateFaults(now time.Time, nodes []Node, previous []fault) []fault {
+	faults := slices.Clone(previous)
 	for _, n := range nodes {
 		for _, cause := range []Cause{Processor, Gateway, Risk} {
-			f := fault{node: n.ID, cause: cause}
-			if i := slices.IndexFunc(previous, func(p fault) bool { return p.node == n.ID && p.cause == cause }); i >= 0 {
-				f = previous[i]
-			}
-			switch r := n.Reports[cause]; {
-			case r.State == Unreachable, r.State == Failing:
-				if countsAnew := r.State != f.state || r.Failures < f.failures; countsAnew {
-					f.confirmedAt = 0
-				}
-				f.state = r.State
-				f.failures = r.Failures
-				f.began = now.Add(-time.Duration(r.Seconds) * time.Second)
-				f.seen = now
-			case now.Sub(f.seen) >= trialFor:
+			r := n.Reports[cause]
+			if r.State != Unreachable && r.State != Failing {
 				continue
-			case now.Sub(f.seen) >= f.backoff:
-				f.out = false
 			}
-			faults = append(faults, f)
+			i := slices.IndexFunc(faults, func(f fault) bool { return f.node == n.ID && f.cause == cause })
+			if i < 0 {
+				i = len(faults)
+				faults = append(faults, fault{node: n.ID, cause: cause})
+			}
+			faults[i].observe(now, r)
 		}
 	}
-	return faults
+	for i := range faults {
+		if f := &faults[i]; now.Sub(f.seen) >= f.backoff {
+			f.out = false
+		}
+	}
+	return slices.DeleteFunc(faults, func(f fault) bool { return now.Sub(f.seen) >= trialFor })
+}
+
+func (f *fault) observe(now time.Time, r Report) {
+	if countsAnew := r.State != f.state || r.Failures < f.failures; countsAnew {
+		f.confirmedAt = 0
+	}
+	f.state = r.State
+	f.failures = r.Failures
+	f.began = now.Add(-time.Duration(r.Seconds) * time.Second)
+	f.seen = now
 }
 
 // othersDoBetter reports whether the fault still counts, and another of the nodes is ready and has succeeded since it began. A
 // connection proves that only against a node that cannot connect.
-func (f fault) othersDoBetter(now time.Time, nodes []Node) bool {
+func (f *fault) othersDoBetter(now time.Time, nodes []Node) bool {
 	if reported := f.seen.Equal(now); !reported && !f.out {
 		return false
 	}

@@ -176,6 +176,16 @@ func TestANodeStaysOutUntilItConnectsAgain(t *testing.T) {
 	}
 }
 
+func TestANodeThatLosesItsStreamStaysOut(t *testing.T) {
+	b := newBank(node(starved), node(hashes))
+	b.secondsUntil(true)
+	witness := Node{ID: 2, Ready: true, Reports: map[Cause]Report{Processor: {State: Succeeds}}}
+	b.decision = Decide(b.now.Add(time.Second/2), []Node{witness}, b.decision)
+	if b.second(); b.decision.PassedOver[1] != Processor {
+		t.Error(b.decision.PassedOver)
+	}
+}
+
 func TestTrialsBackOffUntilTheNodeHasBeenWell(t *testing.T) {
 	b := newBank(node(starved), node(hashes))
 	var pauses []int

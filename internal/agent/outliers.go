@@ -24,14 +24,19 @@ const (
 	starvationEvery = 500 * time.Millisecond
 	// quickHash is the time within which a password check is a success: a quarter of the time after which one is starved.
 	quickHash = 250 * time.Millisecond
+	// decisionLasts is how long a node follows a leader's decision without a stream to any leader. A starved node often loses it.
+	decisionLasts = 3 * time.Second
 )
 
 // outliers is this node's part in package outlier.
 type outliers struct {
 	gateway, risk, processor outlier.Tracker
 
-	decision outlier.Decision              // while this node leads; it belongs to the loop that calls localStatus
-	cause    atomic.Pointer[outlier.Cause] // why this node is passed over; nil: it is not
+	cause atomic.Pointer[outlier.Cause] // why this node is passed over; nil: it is not
+
+	// These belong to the loop that calls localStatus.
+	decision outlier.Decision // while this node leads
+	heard    time.Time        // when it last had a leader's decision
 }
 
 // reports returns membership.LocalStatus.Outlier.
@@ -55,10 +60,16 @@ func (o *outliers) check() error {
 	return onlyHere(phrase.New("check.starved"), phrase.New("check.do.processors"))
 }
 
-// updateOutliers makes the leader's decision, or follows it, and returns it. Without a leader's word, this node serves.
+// updateOutliers makes the leader's decision, or follows it, and returns it. A leader of version 0.5.0 or earlier passes nobody over.
 func (a *Agent) updateOutliers() (passedOver map[journal.NodeID]outlier.Cause) {
 	o := &a.outliers
-	if a.node.Leading() {
+	leading := a.node.Leading()
+	if leading || a.node.LeaderSays() != nil {
+		o.heard = time.Now()
+	} else if time.Since(o.heard) < decisionLasts {
+		return nil
+	}
+	if leading {
 		o.decision = outlier.Decide(time.Now(), a.outlierNodes(), o.decision)
 		passedOver = o.decision.PassedOver
 	} else {

@@ -2,6 +2,7 @@ package system
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -109,5 +110,16 @@ func TestOneSickNodeClosesNothing_AStandbyWithoutTheGatewayIsReplaced(t *testing
 		b.four.SetFilter(strings.TrimPrefix(b.Dev.Gateway, "http://"), openPort)
 		b.change("scale out 1 --for 1h --wait 0s")
 		b.ready(passedOverWithin, b.four, b.five)
+
+		b.five.SetFilter(strings.TrimPrefix(b.Dev.Gateway, "http://"), closedPort)
+		b.ready(passedOverWithin, b.four)
+		b.nodes[0].Kill()
+		b.Await("the decision to end with its leader", func() bool {
+			answer, err := b.HTTP.Get(b.five.ReadyURL() + "?verbose")
+			must(m, err)
+			defer answer.Body.Close()
+			checks, _ := io.ReadAll(answer.Body)
+			return strings.Contains(string(checks), "[+]outlier ok")
+		})
 	})
 }
