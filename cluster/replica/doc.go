@@ -82,8 +82,8 @@
 //
 // # What the package never does
 //
-// It never confirms an entry that is not on the disks of a quorum. It never continues after a write to the log has failed
-// or hung: hashicorp/raft does not elect another leader because of a stalled disk, so the process ends and the others
-// continue. It never skips an entry that it cannot read. It never starts from a snapshot if entries are missing between
-// the snapshot and the log.
+// It never confirms an entry that is not on the disks of a quorum. It never continues after a write to the log has failed or
+// hung: hashicorp/raft does not elect another leader because of a stalled disk, so the process ends and the others continue;
+// only a leader whom they cannot replace waits for its disk. It never skips an entry that it cannot read. It never starts
+// from a snapshot if entries are missing between the snapshot and the log.
 package replica

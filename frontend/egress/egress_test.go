@@ -162,6 +162,7 @@ func TestConnect_GoesTheWayOfARequestAndSendsNone(t *testing.T) {
 	n := newNetwork(t)
 	n.server.Config.Handler = http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a request was sent") })
 	trusting := n.server.Client().Transport.(*http.Transport)
+	trusting.MaxConnsPerHost = 1 // as the gateway's and the risk engine's clients have a limit
 	connect := func(template *http.Transport, address string, p *Proxy) error {
 		to, _ := url.Parse(address)
 		return Connect(t.Context(), NewTransport(template, nil, p), to)

@@ -97,7 +97,10 @@ func Connect(ctx context.Context, transport http.RoundTripper, to *url.URL) erro
 		}
 		return nil
 	case *http.Transport:
-		conn, err := t.NewClientConn(ctx, to.Scheme, net.JoinHostPort(to.Hostname(), to.Port()))
+		// Go 1.26 does not count such a connection against the limit, but counts its end, and then panics.
+		unlimited := t.Clone()
+		unlimited.MaxConnsPerHost = 0
+		conn, err := unlimited.NewClientConn(ctx, to.Scheme, net.JoinHostPort(to.Hostname(), to.Port()))
 		if err == nil {
 			conn.Close()
 		}

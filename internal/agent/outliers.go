@@ -98,6 +98,9 @@ func (a *Agent) outlierNodes() (nodes []outlier.Node) {
 
 // trackOutlier gathers what real work does not show, until ctx is done.
 func (a *Agent) trackOutlier(ctx context.Context) {
+	if a.member == nil {
+		return // no other node could serve instead
+	}
 	if g := a.messages.Gateway(); g != nil {
 		a.background.Go(func() { a.probe(ctx, outlier.Gateway, &a.outliers.gateway, g.Connect) })
 	}

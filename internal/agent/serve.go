@@ -111,9 +111,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	}
 	group.Go(func() error { a.measurePressure(ctx, d); return nil })
 	group.Go(func() error { a.runLoadShedding(ctx); return nil })
-	if a.member != nil {
-		group.Go(func() error { a.trackOutlier(ctx); return nil })
-	}
+	group.Go(func() error { a.trackOutlier(ctx); return nil })
 	if d.filesNote != "" {
 		a.logger.Warn("bank: " + d.filesNote)
 	}

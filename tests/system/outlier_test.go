@@ -51,7 +51,8 @@ func (c *testCluster) awaitPassedOver(leader, n *testNode, code health.Code) {
 }
 
 func TestOneSickNodeClosesNothing_ANodeWithoutTheRiskEngineIsPassedOver(t *testing.T) {
-	inProcess(t, func(m banktest.Machine) {
+	t.Parallel()
+	banktest.Simulate(t, func(m banktest.Machine) {
 		c := prepareCluster(m, 2)
 		var questions atomic.Int64
 		engine := c.Serve(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -93,7 +94,8 @@ func TestOneSickNodeClosesNothing_ANodeWithoutTheRiskEngineIsPassedOver(t *testi
 }
 
 func TestOneSickNodeClosesNothing_AStandbyWithoutTheGatewayIsReplaced(t *testing.T) {
-	inProcess(t, func(m banktest.Machine) {
+	t.Parallel()
+	banktest.Simulate(t, func(m banktest.Machine) {
 		b := standbyBank{testCluster: prepareCluster(m, 2)}
 		b.OpenGateway()
 		addr := m.Addrs(4)
