@@ -85,7 +85,7 @@ func Decide(now time.Time, nodes []Node, previous Decision) Decision {
 	return next
 }
 
-// updateFaults applies the nodes' reports. It remembers the faults of absent nodes too, because a starved one often loses its stream.
+// updateFaults applies the nodes' reports. It remembers the faults of absent nodes too, because a starved one may lose its stream.
 func updateFaults(now time.Time, nodes []Node, previous []fault) []fault {
 	faults := slices.Clone(previous)
 	for _, n := range nodes {

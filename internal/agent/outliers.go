@@ -24,7 +24,7 @@ const (
 	starvationEvery = 500 * time.Millisecond
 	// quickHash is the time within which a password check is a success: a quarter of the time after which one is starved.
 	quickHash = 250 * time.Millisecond
-	// decisionLasts is how long a node follows a leader's decision without a stream to any leader. A starved node often loses it.
+	// decisionLasts is how long a node follows a leader's decision without a stream to any leader. A starved node may lose it.
 	decisionLasts = 3 * time.Second
 )
 

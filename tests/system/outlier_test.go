@@ -75,7 +75,7 @@ func TestOneSickNodeClosesNothing_ANodeWithoutTheRiskEngineIsPassedOver(t *testi
 		c.allReadyFor(5 * time.Second)
 
 		impair(closedPort, leader)
-		c.awaitPassedOver(leader, leader, "risk-engine-silent")
+		c.awaitPassedOver(leader, leader, "node-without-risk-engine")
 		if n := questions.Load() - asked; n > 0 {
 			m.Errorf("probes have asked the engine %d questions", n)
 		}
@@ -85,7 +85,7 @@ func TestOneSickNodeClosesNothing_ANodeWithoutTheRiskEngineIsPassedOver(t *testi
 		next := c.nodes[(slices.Index(c.nodes, leader)+1)%len(c.nodes)]
 		c.operatesAt(leader, 0, []string{"cluster", "lead", fmt.Sprint(c.number(next)), "--reason", "test", "--yes"})
 		c.awaitReady(c.nodes...)
-		c.awaitPassedOver(next, leader, "risk-engine-silent")
+		c.awaitPassedOver(next, leader, "node-without-risk-engine")
 
 		impair(openPort, leader)
 		c.awaitReady(leader)
@@ -106,7 +106,7 @@ func TestOneSickNodeClosesNothing_AStandbyWithoutTheGatewayIsReplaced(t *testing
 		b.ready(2*time.Second, b.four)
 
 		b.four.SetFilter(strings.TrimPrefix(b.Dev.Gateway, "http://"), closedPort)
-		b.awaitPassedOver(b.leader(), b.four, "gateway-failing")
+		b.awaitPassedOver(b.leader(), b.four, "node-without-gateway")
 		b.ready(time.Second, b.five)
 
 		b.four.SetFilter(strings.TrimPrefix(b.Dev.Gateway, "http://"), openPort)
