@@ -18,11 +18,11 @@ import (
 	"netbank/cluster/capacity"
 	"netbank/cluster/expiry"
 	"netbank/cluster/journal"
-	"netbank/cluster/outlier"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 	"netbank/cluster/scaling/expansion"
 	"netbank/cluster/verdict"
+	"netbank/internal/outlier"
 )
 
 // Bounds of the status reports that nodes send each other.

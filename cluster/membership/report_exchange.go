@@ -8,11 +8,11 @@ import (
 	"netbank/cluster/capacity"
 	"netbank/cluster/expiry"
 	"netbank/cluster/journal"
-	"netbank/cluster/outlier"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 	"netbank/cluster/scaling/expansion"
 	"netbank/cluster/verdict"
+	"netbank/internal/outlier"
 )
 
 // LocalStatus is what a node reports about itself besides its membership.

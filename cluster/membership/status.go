@@ -6,12 +6,12 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
-	"netbank/cluster/outlier"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 	"netbank/cluster/scaling/expansion"
 	"netbank/cluster/verdict"
+	"netbank/internal/outlier"
 )
 
 // NodeStatus is one member, as far as this node knows it. Zero values mean that something is not known.

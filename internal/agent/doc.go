@@ -5,7 +5,7 @@
 //	core_adapter.go                                core-adapter to package cluster
 //	membership.go, scaling*.go, standby*.go        cluster/membership and cluster/scaling to this node
 //	ops*.go, readiness.go, conditions.go           this node to the operator port
-//	outliers.go                                    cluster/outlier to this node
+//	outliers.go                                    internal/outlier to this node
 //	drain.go, load_shedding.go, pressure.go        loops of a running node
 //	check*.go                                      netbank config check
 //

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
-	"netbank/cluster/outlier"
 	"netbank/cluster/phrase"
 	"netbank/frontend/egress"
 	"netbank/internal/agent/ticks"
+	"netbank/internal/outlier"
 	"netbank/session"
 	"netbank/session/derive"
 )

@@ -76,6 +76,9 @@ const dialer = "internal/dialer"
 // secretFile is one too, because keys and tokens are read alike.
 const secretFile = "internal/secretfile"
 
+// outliers is one too, because the agent decides what the members' reports carry.
+const outliers = "internal/outlier"
+
 // authenticator simulates a customer's device, and knows nothing of the bank.
 const authenticator = "session/passkeytest"
 
@@ -85,7 +88,7 @@ const passwordHash = "session/derive"
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, sizing, conditions, timeText, dialer, secretFile, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, sizing, conditions, timeText, dialer, secretFile, outliers, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -98,7 +101,7 @@ func TestImportsRunOneWay(t *testing.T) {
 	allowed := map[string][]string{
 		"cluster/journal": {},
 		"cluster/gate":    {},
-		"cluster":         {"cluster/journal", "cluster/gate", waitingRules, sizing, timeText, dialer, secretFile},
+		"cluster":         {"cluster/journal", "cluster/gate", waitingRules, sizing, timeText, dialer, secretFile, outliers},
 		"session":         {"cluster/journal", "cluster/gate", passwordHash},
 		passwordHash:      {},
 		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, conditions, dialer},
@@ -110,13 +113,14 @@ func TestImportsRunOneWay(t *testing.T) {
 		"core-adapter":    {yamlReader, dialer},
 		dialer:            {},
 		secretFile:        {},
+		outliers:          {"cluster/journal"},
 		authenticator:     {},
 		"deploy":          {},
 		"docs":            {},
 		"bench":           {"core-adapter", "cluster/gate", waitingRules, sizing, authenticator, passwordHash}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
 			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, dialer, authenticator, passwordHash,
-			secretFile,
+			secretFile, outliers,
 		},
 	}
 	allowed["cmd"] = append([]string{"internal"}, allowed["internal"]...)

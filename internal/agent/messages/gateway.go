@@ -10,7 +10,6 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
-	"netbank/cluster/outlier"
 	"netbank/cluster/verdict"
 	"netbank/frontend/customer"
 	"netbank/frontend/egress"
@@ -18,6 +17,7 @@ import (
 	"netbank/internal/agent/config"
 	"netbank/internal/health"
 	"netbank/internal/notices"
+	"netbank/internal/outlier"
 )
 
 // The queue of codes holds those who were let in before its backlog slowed the waiting line.
