@@ -303,7 +303,7 @@ func TestRule2_WaitCoversClocksThatAreSlewedApart(t *testing.T) {
 		r.lead(1)
 		const bySlowClock = silenceDefault * 12 / 11
 		time.Sleep(time.Until(granted.Add(bySlowClock)))
-		r.is(x, journal.StateAuthorised, 0)
+		r.is(x, journal.StateInDoubt, 0)
 		time.Sleep(time.Second)
 		r.is(x, journal.StateRejected, 0)
 	})

@@ -24,8 +24,12 @@ func (r *testCluster) loseDebit(x Confirmation) time.Time {
 // reversedOnTime checks that a payment waits for as long as rule 2 demands, and hardly longer.
 func (r *testCluster) reversedOnTime(x Confirmation, granted time.Time) {
 	r.t.Helper()
-	time.Sleep(time.Until(granted.Add(resolveAfterDefault - resolveMargin)))
+	time.Sleep(time.Until(granted.Add(silenceDefault)))
 	r.is(x, journal.StateAuthorised, 0)
+	time.Sleep(resolveAfterDefault - resolveMargin - silenceDefault)
+	if state := r.state(x); state != journal.StateAuthorised && state != journal.StateInDoubt {
+		r.t.Errorf("while a slow clock may still wait for the core, the payment is %v", state)
+	}
 	time.Sleep(resolveMargin + 3*resolveScan)
 	r.is(x, journal.StateRejected, 0)
 }

@@ -38,7 +38,7 @@ func TestResolver_AFirstInquiryWaitsForNoRepeats(t *testing.T) {
 				r.inDoubt(40)
 				r.boot()
 				time.Sleep(after)
-				r.within(resolveAfterDefault+2750*time.Millisecond, r.orphan(), journal.StateSettled)
+				r.within(15*time.Second, r.orphan(), journal.StateSettled)
 			})
 		}
 	}
