@@ -41,9 +41,10 @@ type conn struct {
 	echo     *call     // the newest echo, until it is answered
 	echoed   time.Time // when silence last caused an echo
 
-	ended      error     // why the session has ended; nil while it lasts
-	echoCounts bool      // the core approves echoes, so a refusal ends the session
-	checked    time.Time // when the session began, or the time of its newest check, which may lie ahead
+	ended        error     // why the session has ended; nil while it lasts
+	echoCounts   bool      // the core approves echoes, so a refusal ends the session
+	checked      time.Time // when the session began, or the time of its newest check, which may lie ahead
+	failingSince time.Time // since when the core has approved no call in this session; zero: it has approved the last
 }
 
 func (k *conn) wakeUp() { signal(k.wake) }

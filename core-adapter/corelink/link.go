@@ -77,7 +77,8 @@ type Link struct {
 	turned  chan struct{} // capacity 1; see Turned
 	trouble string        // see Trouble
 
-	lastEcho echoVerdict
+	lastEcho       echoVerdict
+	approvesEchoes bool // the core has approved one at some time
 
 	passedLines quota  // of the core's requests that are passed over
 	oddLines    quota  // of answers that are counted as odd

@@ -1,6 +1,7 @@
 package corelink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,8 @@ import (
 const (
 	// checkEvery is the least time between two echoes that the answers on a connection cause.
 	checkEvery = 2 * time.Second
+	// failingMax is how long calls may fail before a refused echo counts again, although a new session did not help last time.
+	failingMax = 5 * time.Second
 	// probationMax is how long a new session must have lasted, at most, before its connection is used again.
 	probationMax = time.Second
 )
@@ -43,7 +46,10 @@ func (k *conn) watchSession(op dialect.Operation, a *coreadapter.Answer) {
 	switch {
 	case op == dialect.SignOn:
 	case op != dialect.Echo:
-		if !approved {
+		if approved {
+			k.failingSince = time.Time{}
+		} else {
+			k.failingSince = cmp.Or(k.failingSince, time.Now())
 			k.doubtSession()
 		}
 		// A busy connection is never silent, so nothing else would show that the core approves echoes.
@@ -52,12 +58,15 @@ func (k *conn) watchSession(op dialect.Operation, a *coreadapter.Answer) {
 		}
 	case approved:
 		l.lastEcho = echoApproved
+		l.approvesEchoes = true
 		for _, each := range l.up {
 			each.echoCounts = true
 		}
 	default:
 		l.lastEcho = echoRefused
-		if k.echoCounts {
+		keepsFailing := !k.failingSince.IsZero() && time.Since(k.failingSince) >= failingMax
+		countsAgain := l.approvesEchoes && keepsFailing
+		if k.echoCounts || countsAgain {
 			k.endSession(fmt.Errorf("corelink: the core refused an echo after it had approved others: %w", a.Err))
 		}
 	}
@@ -172,6 +181,7 @@ func (k *conn) putInUse() {
 	l.stats.Connected++
 	k.lastRead = time.Now()
 	k.checked = k.lastRead
+	k.failingSince = time.Time{}
 	k.echoCounts = l.lastEcho == echoApproved
 	if l.lastEcho == echoRefused { // if it refuses this one too, its refusals say nothing about the session
 		k.checkSession(0)

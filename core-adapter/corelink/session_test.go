@@ -200,6 +200,36 @@ func TestARefusedEchoEndsTheSessionOnlyAfterAnApprovedOne(t *testing.T) {
 	})
 }
 
+// The core's back end was away for a while, so a new session did not help. Then the core forgets that session too.
+func TestRefusedEchoesCountAgainWhileCallsKeepFailing(t *testing.T) {
+	f := func(firstEcho, lastPayment string, wantUp int) {
+		t.Helper()
+		bubble(t, func(t *testing.T) {
+			l, s := open(t, nil)
+			p := s.peer()
+			p.answerNetwork(iso8583.NetworkEcho, firstEcho)
+			p.answerNetwork(iso8583.NetworkEcho, "91")
+			if firstEcho == "00" {
+				p.answerNetwork(iso8583.NetworkSignOn, "00")
+				p.answerNetwork(iso8583.NetworkEcho, "91")
+			}
+			p.pays(l, 1, "91")
+			if firstEcho != "00" {
+				p.answerNetwork(iso8583.NetworkEcho, "91")
+			}
+			time.Sleep(failingMax)
+			p.pays(l, 2, lastPayment)
+			p.answerNetwork(iso8583.NetworkEcho, "91")
+			if l.Up() != wantUp {
+				t.Errorf("first echo %s, last payment %s: %d up", firstEcho, lastPayment, l.Up())
+			}
+		})
+	}
+	f("00", "91", 0)
+	f("00", "00", 1)
+	f("91", "91", 1)
+}
+
 // On a busy connection the core is never silent.
 func TestAForgottenSessionIsNoticedUnderLoadAndOnAllConnections(t *testing.T) {
 	bubble(t, func(t *testing.T) {
