@@ -158,13 +158,13 @@ func (c *clock) errorBy(vote clockVote) (by int64, agreed bool) {
 	return min(max(base, earliest), latest) - base, agreed
 }
 
-// confirm ends the doubt after a cold start if a majority's clocks, which differ by some ms, are not behind the journal.
-// If they are ahead, it takes their time.
+// confirm ends the doubt after a cold start by taking the time of a majority's clocks, which differ by some ms, unless they
+// are too far behind the journal.
 func (c *clock) confirm(by int64) bool {
-	if by-c.get().ahead(c.reading()) < -ClockYieldAt.Milliseconds() {
+	if by < 0 && !correctable(by) {
 		return false
 	}
-	c.move(max(by, 0))
+	c.move(by)
 	c.known.Store(true)
 	c.unconfirmed.Store(false)
 	return true
@@ -173,14 +173,10 @@ func (c *clock) confirm(by int64) bool {
 // correct follows a majority's clocks, which differ by some ms, unless that needs an operator.
 func (c *clock) correct(by int64) bool {
 	s, allowed := c.get().corrected(c.reading(), by)
-	if !allowed {
-		return false
+	if allowed {
+		c.set(s)
 	}
-	c.set(s)
-	if !c.known.Swap(true) { // clocks that are behind at a cold start may yet turn out to be far behind
-		c.unconfirmed.Store(true)
-	}
-	return true
+	return allowed
 }
 
 // tell adds a leader's time to its heartbeat.
@@ -269,7 +265,10 @@ func (c *clock) status() ClockStatus {
 	if !s.Stopped && (!c.known.Load() || c.off().Abs() <= ClockYieldAt) {
 		return s
 	}
-	wrong := s.Deviation + c.ahead()
+	wrong := s.Deviation // all that an operator would accept
+	if c.off() > 0 {
+		wrong += c.ahead()
+	}
 	by := wrong.Abs().Round(100 * time.Millisecond)
 	off := phrase.New("clock.ahead", "duration", by)
 	if wrong < 0 {

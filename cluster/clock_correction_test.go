@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -243,19 +244,39 @@ func TestRule7_TimeOfDayDoesNotGoBackAtARestartWhileItRunsSlower(t *testing.T) {
 	}
 }
 
-// A machine without a hardware clock boots with the time that it saved shortly before the power cut.
-func TestRule7_ClockThatWasALittleBehindAtTheStartMayStillCatchUp(t *testing.T) {
+func TestRule7_RestartWhileTheJournalRunsSlowerNeitherLiftsNorUsesUpTheLimit(t *testing.T) {
 	withNode(t, func(t *testing.T, r *testNode) {
 		var wall fakeWallClock
 		r.cfg.Wall = wall.now
-		time.Sleep(powerCut)
-		wall.set(-powerCut - 20*time.Second)
+		step := func(to time.Duration) bool {
+			wall.set(to)
+			time.Sleep(3 * time.Second)
+			return r.granted()
+		}
 		r.boot()
-		time.Sleep(time.Second)
-		wall.set(0)
-		time.Sleep(3 * time.Second)
-		if !r.granted() || r.node.TimeUnconfirmed() {
-			t.Errorf("the clock is right: %+v", r.node.Status().Clock)
+		step(25 * time.Second)
+		step(0)
+		r.restartAfter(time.Second)
+		if !step(0) || r.node.TimeUnconfirmed() {
+			t.Errorf("after the restart: %+v", r.node.Status().Clock)
+		}
+		if step(time.Hour) || !step(20*time.Second) || !step(0) {
+			t.Errorf("the journal's time is %v off: %+v", time.Until(r.node.RealTime()), r.node.Status().Clock)
+		}
+	})
+}
+
+func TestRule7_StatusNamesTheWholeDifferenceThatAnOperatorWouldAccept(t *testing.T) {
+	withNode(t, func(t *testing.T, r *testNode) {
+		var wall fakeWallClock
+		r.cfg.Wall = wall.now
+		r.boot()
+		for _, off := range []time.Duration{-20 * time.Second, -45 * time.Second} {
+			wall.set(off)
+			time.Sleep(time.Second)
+		}
+		if s := r.node.Status().Clock; !s.Stopped || !strings.Contains(s.Remedy, "44.8s behind") {
+			t.Errorf("%+v", s)
 		}
 	})
 }

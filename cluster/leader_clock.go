@@ -143,9 +143,10 @@ func (l *leader) followClocks(vote clockVote, suspected int64) bool {
 	}
 	l.extendUptime()
 	witnessed := by*suspected >= correctFrom.Milliseconds()
+	inDoubt := clock.unconfirmed.Load() || !clock.known.Load()
 	switch {
-	case clock.unconfirmed.Load() && clock.confirm(by):
-		l.n.logger.Info("a majority of the coordinators' clocks has confirmed the journal's time")
+	case inDoubt && clock.confirm(by):
+		l.n.logger.Info("a majority of the coordinators' clocks has confirmed the journal's time", "by", time.Duration(by)*time.Millisecond)
 	case witnessed && clock.correct(by):
 		l.n.logger.Warn("the journal's time follows most coordinators' clocks", "by", time.Duration(by)*time.Millisecond)
 	default:
