@@ -141,13 +141,15 @@ var disasterActs = map[string]func(*bank){
 
 // clockActs befall all sequences of a bank. They come last, because the journal's time stays ahead, which ends locks early.
 var clockActs = map[string]func(*bank){
+	"clock-steps":          (*bank).stepClock,
 	"cold-start:ahead":     (*bank).startWithClockAhead,
 	"cold-start:next-day":  (*bank).startNextDay,
 	"cold-start:corrected": (*bank).startWithClockCorrected,
 }
 
 // wrongClock follows the ending in every other bank. The rest have an outage of the core.
-const wrongClock = "debit:new pay:phone cold-start:ahead debit:again cold-start:corrected debit:again order:again repeat-sorted pay:phone"
+const wrongClock = "clock-steps debit:again try-forbidden restart " +
+	"debit:new pay:phone cold-start:ahead debit:again cold-start:corrected debit:again order:again repeat-sorted pay:phone"
 
 // withDisaster adds a restore and its reconciliation to the steps of three banks in five, and the other disasterActs anywhere.
 func withDisaster(steps []string, number int) []string {

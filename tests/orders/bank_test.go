@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -160,6 +161,26 @@ const untilPruned = 5*time.Minute + 10*time.Second
 
 func (b *bank) now() time.Time { return time.Now().Add(b.ahead) }
 
+// stepClock sets the clock forward and right again, so the next steps meet a journal that is ahead and runs slower.
+func (b *bank) stepClock() {
+	b.Node.Kill()
+	file := b.File("clock", "0s")
+	b.startWith("--clock-file=" + file)
+	for _, off := range []string{"20s", "0s"} {
+		b.must(os.WriteFile(file, []byte(off), 0o600))
+		time.Sleep(time.Second)
+	}
+	b.Operate(0, []string{"status"}, "runs slower")
+	b.closeConnections()
+}
+
+func (b *bank) startWith(flag string) {
+	usual := b.Flags
+	b.Flags = append(slices.Clone(usual), flag)
+	b.Start()
+	b.Flags = usual
+}
+
 func (b *bank) startWithClockAhead() { b.startLater(120 * time.Hour) }
 
 // startNextDay outlasts an approval only if it comes twice.
@@ -175,10 +196,7 @@ func (b *bank) startWithClockCorrected() { b.coldStart("--accept-clock") }
 // coldStart cuts the power, starts the node with one more flag, and lets it prune. Partners repeat what a restore has lost.
 func (b *bank) coldStart(flag string) {
 	b.Node.Kill()
-	usual := b.Flags
-	b.Flags = append(slices.Clone(usual), flag)
-	b.Start()
-	b.Flags = usual
+	b.startWith(flag)
 	time.Sleep(untilPruned)
 	b.closeConnections()
 	b.each(func(s *sequence) {
