@@ -413,9 +413,12 @@ func (r *testCluster) lead(i int) {
 	r.t.Helper()
 	r.elect(i)
 	for range 5000 {
+		r.group.mu.Lock() // a leader may hand over later
+		term := r.group.term
+		r.group.mu.Unlock()
 		ready := r.nodes[i].Leading()
 		for j, n := range r.nodes {
-			ready = ready && (j == i || r.dead[j].Load() || r.partitioned[j].Load() || r.leaderUnknown[j].Load() || n.linkTerm.Load() == r.group.term && n.Joined())
+			ready = ready && (j == i || r.dead[j].Load() || r.partitioned[j].Load() || r.leaderUnknown[j].Load() || n.linkTerm.Load() == term && n.Joined())
 		}
 		if ready {
 			return
