@@ -26,8 +26,8 @@ const (
 type clockVote struct {
 	quorum  int
 	aborted bool // the node is closing, and must stamp nothing
-	// bases has what each clock with a vote showed at reading 0 of the monotonic clock, in ms, in ascending order. An answer's travel time
-	// only makes it earlier.
+	// bases has what each clock with a vote showed at reading 0 of the monotonic clock, in ms, in ascending order.
+	// An answer's travel time only makes it earlier.
 	bases []int64
 }
 

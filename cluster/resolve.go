@@ -189,9 +189,9 @@ func (r *resolver) due() (tasks []task) {
 		if overdue && d.premature && !d.busy {
 			d.next, d.premature = now, false
 		}
-		// The executor's process has ended, so there is no need to wait for it. Inquire at once: the core may have
-		// finished long ago. Until it says so, the payment stays authorised and keeps its seat.
-		// An inquiry can do no harm, so unlike a reversal it need not allow for slewed clocks.
+		// The executor has until the core timeout. Only a reversal waits longer, for slewed clocks; an inquiry does no harm.
+		// If the executor's process has ended, inquire at once: the core may have finished long ago. Until it says so, the
+		// payment stays authorised and keeps its seat.
 		early := o.State == journal.StateAuthorised && now-d.grantedBy < r.n.cfg.seatLifetime()+resolveMargin
 		if r.term == 0 || d.busy || now < d.next || early && !r.executorEnded(o.Executor) {
 			continue
