@@ -220,6 +220,8 @@ type Phase struct {
 	Webhooks *Webhooks `json:"webhooks,omitempty"` // nil: there were none
 	Rush     *Rush     `json:"rush,omitempty"`     // in overload and peers-overload
 
+	Expansion *Expansion `json:"expansion,omitempty"`
+
 	Latency *Quantiles `json:"latency"`
 	Service *Quantiles `json:"service,omitempty"` // open loops: from the sending, which hides earlier waits
 	Lag     *Quantiles `json:"lag,omitempty"`     // open loops: the generator's own delay

@@ -77,7 +77,8 @@ func (r *Result) Write(dir string) error {
 
 // pictures returns all plots for which the run has data.
 func (r *Result) pictures() []*picture {
-	all := append([]*picture{r.dayPicture(), r.goodputPicture(), r.outcomesPicture(), r.ratesPicture(), r.latencyPicture(), r.samplesPicture()}, r.timelinePictures()...)
+	all := []*picture{r.dayPicture(), r.expansionPicture(), r.goodputPicture(), r.outcomesPicture(), r.ratesPicture(), r.latencyPicture(), r.samplesPicture()}
+	all = append(all, r.timelinePictures()...)
 	return slices.DeleteFunc(all, func(p *picture) bool { return p == nil })
 }
 

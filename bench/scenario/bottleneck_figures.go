@@ -36,12 +36,12 @@ func (r *bottleneckRun) settledHeadline(p *report.Phase, to, typing time.Duratio
 	})
 }
 
-// customerHeadlines adds how the customers of the rush fared.
-func (r *bottleneckRun) customerHeadlines(p *report.Phase, o *people.Outcome) {
+// actedAgainHeadline says how many of the customers who were let in, from a time of the load on, had to act again.
+func actedAgainHeadline(o *people.Outcome, from time.Duration) report.Headline {
 	var letIn, again int64
 	why := make(map[string]int64)
 	for _, a := range o.Admissions {
-		if a.At.Sub(o.Start) < r.lead {
+		if a.At.Sub(o.Start) < from {
 			continue
 		}
 		if letIn++; a.Again != "" {
@@ -49,10 +49,15 @@ func (r *bottleneckRun) customerHeadlines(p *report.Phase, o *people.Outcome) {
 			why[a.Again]++
 		}
 	}
-	r.result.Headlines = append(r.result.Headlines, report.Headline{
+	return report.Headline{
 		Name: "had to act again", Value: share(again, letIn), Unit: "% of those let in",
 		Text: fmt.Sprintf("Of %d customers who were let in during the rush: %s.", letIn, cmp.Or(byReason(why), "nobody")),
-	}, report.Headline{
+	}
+}
+
+// customerHeadlines adds how the customers of the rush fared.
+func (r *bottleneckRun) customerHeadlines(p *report.Phase, o *people.Outcome) {
+	r.result.Headlines = append(r.result.Headlines, actedAgainHeadline(o, r.lead), report.Headline{
 		Name: "told that there is no time to pay", Value: share(p.Reasons[people.ReasonNoTime], p.Offered), Unit: "% of customers",
 		Text: fmt.Sprintf("They went back to the shop. Of the %d who came, %d others saw their payment expire.", p.Offered, p.Reasons[people.ReasonExpired]),
 	})

@@ -16,8 +16,8 @@ const (
 	Keycloak = "keycloak"
 )
 
-// PeerScenarios returns the scenarios that need peers. They are not among Scenarios, which need nothing but this project.
-func PeerScenarios() []*Scenario { return []*Scenario{peersOverload(), peersSignIn()} }
+// PeerScenarios returns the scenarios that need other products. They are not among Scenarios, which need nothing but this project.
+func PeerScenarios() []*Scenario { return []*Scenario{peersOverload(), peersSignIn(), expansion()} }
 
 // PeerOptions are the options of PeerScenarios.
 type PeerOptions struct {

@@ -85,6 +85,9 @@ type Bank struct {
 	IdlePartners  int      // registered partners that never call, at a bank of one process
 	Proxy         Proxy    // instead of Front
 	HistoryRows   int      // the core is PostgreSQL, and reads so many rows for each debit; 0: it is simulated
+	// NodePercents makes a cluster of one coordinator and standby workers, and gives each this percentage of a processor.
+	NodePercents []int
+	Nginx        string // as in Options, with NodePercents
 	// The payments per second that an operator states for the core and, for a cluster, --scale-auto and --campaign-lead
 	// of the coordinators. Zero: not set.
 	CoreCapacity int
@@ -172,6 +175,7 @@ type Options struct {
 	Settle        float64 // for scale-out: seconds after a command until sign-ins are counted again; HAProxy gives a new worker its full share after 5
 	KillLeader    bool    // for scale-out: kill the leader when the request is committed
 	Balancer      string  // for scale-out and the bottleneck passwords: own or haproxy
+	Nginx         string  // for expansion: a file like deploy/nginx/customers.conf, by which nginx balances the customers; empty: HAProxy does
 
 	MandateShare float64 // for singles-day-2010: the share of customers who pay by mandate
 	NoMandates   bool    // the share is 0, not the default
@@ -309,6 +313,8 @@ func (s *Scenario) Check(o *Options) error {
 		return fmt.Errorf("scenario: %s runs for a time; do not set a number of debits", s.Name)
 	case o.MandateShare > 0 && s.Defaults.MandateShare == 0:
 		return fmt.Errorf("scenario: %s does not mix the channels; do not set a share of mandates", s.Name)
+	case o.Nginx != "" && s.Name != expansionScenario:
+		return fmt.Errorf("scenario: %s cannot run behind nginx; only %s can", s.Name, expansionScenario)
 	case len(o.Fronts) > 0 && len(s.Defaults.Arms) == 0:
 		return fmt.Errorf("scenario: %s compares no arms; do not set fronts", s.Name)
 	}

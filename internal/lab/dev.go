@@ -91,8 +91,8 @@ type Dev struct {
 	Gateway     string `help:"--message-gateway of the bank, instead of the demo's." hidden:""`
 	CoreNoSync  bool   `help:"Let the core answer before its record is on disk. For measurements only; mention it with the results." hidden:""`
 	CustomerTLS bool   `help:"Serve the customer pages with TLS, at HAProxy and at the nodes. For measurements only." hidden:""`
-	// BehindAddr is the customer address of a bank of one process when its caller puts something else at CustomerAddr.
-	BehindAddr string `kong:"-"`
+	Standby     bool   `help:"Keep the --workers idle until 'netbank scale out' needs them. For measurements only." hidden:""`
+	BehindAddr  string `help:"Customer address of a bank of one process, or of HAProxy, when something else listens at --customer-addr." hidden:""`
 	// BalancerLog takes the balancer's warnings; nil: standard error.
 	BalancerLog io.Writer `kong:"-"`
 	// Transport carries the requests of Seed; nil: the default.

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -32,14 +33,22 @@ func haproxyHost(i int) string { return fmt.Sprintf("127.0.1.%d", i+1) }
 
 func (d *Dev) haproxySocket() string { return d.path("haproxy.sock") }
 
-// haproxyProgram finds HAProxy, which packages often install outside the PATH of ordinary users.
-func haproxyProgram() (string, error) {
-	for _, name := range []string{haproxyName, filepath.Join("/usr/sbin", haproxyName)} {
-		if path, err := exec.LookPath(name); err == nil {
+// FindServer finds a program that packages often install outside the PATH of ordinary users, such as haproxy or nginx.
+func FindServer(name string) (string, error) {
+	for _, place := range []string{name, filepath.Join("/usr/sbin", name)} {
+		if path, err := exec.LookPath(place); err == nil {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("--balancer asks for HAProxy, but haproxy is not installed; install it (Debian: apt-get install haproxy), or leave out the flag")
+	return "", fmt.Errorf("%s is not installed; install it (Debian: apt-get install %[1]s)", name)
+}
+
+func haproxyProgram() (string, error) {
+	path, err := FindServer(haproxyName)
+	if err != nil {
+		return "", fmt.Errorf("--balancer asks for HAProxy, but %w, or leave out the flag", err)
+	}
+	return path, nil
 }
 
 // checkHAProxy refuses flags that do not work with HAProxy.
@@ -68,8 +77,8 @@ func (d *Dev) haproxy() (*child, error) {
 	}
 	port := func(offset int) string { return strconv.Itoa(d.NodePort + offset) }
 	env := []string{
-		"NETBANK_CUSTOMERS=" + d.CustomerAddr, "NETBANK_PARTNERS=" + d.PartnerAddr, "NETBANK_SOCKET=" + d.haproxySocket(), "NETBANK_503=" + refusal, "NETBANK_502=" + broken,
-		"NETBANK_431=" + tooLarge,
+		"NETBANK_CUSTOMERS=" + cmp.Or(d.BehindAddr, d.CustomerAddr), "NETBANK_PARTNERS=" + d.PartnerAddr, "NETBANK_SOCKET=" + d.haproxySocket(),
+		"NETBANK_503=" + refusal, "NETBANK_502=" + broken, "NETBANK_431=" + tooLarge,
 		"NETBANK_CUSTOMER_PORT=" + port(0), "NETBANK_PARTNER_PORT=" + port(1), "NETBANK_OPERATOR_PORT=" + port(2),
 	}
 	for i := range d.Nodes {

@@ -155,7 +155,9 @@ func (d *Dev) members() (all []*harness.Node) {
 		if d.behindHAProxy() {
 			addrs = nodeAddrs(haproxyHost(i), d.NodePort)
 		}
-		all = append(all, harness.NewNode(d.DataDir, name, role, addrs...))
+		n := harness.NewNode(d.DataDir, name, role, addrs...)
+		n.Standby = d.Standby && n.IsWorker()
+		all = append(all, n)
 	}
 	return all
 }

@@ -43,6 +43,9 @@ func (d *Dev) scaleArgs() []string {
 	args := []string{
 		"--scale", "local", "--scale-dir", d.path(scaledDir), "--scale-port", strconv.Itoa(d.scalePort()), "--while-locked", d.path(livesFile),
 	}
+	if d.Standby {
+		args = []string{"--scale", config.ScaleStandby}
+	}
 	if !d.CoreSeatsAuto {
 		args = append(args, "--core-seats-reserve", strconv.Itoa(d.CoreSeats*5/4), "--core-seats-emergency", strconv.Itoa(d.CoreSeats*3/2))
 	}

@@ -18,6 +18,7 @@ import (
 	"netbank/bench/machine"
 	"netbank/bench/report"
 	"netbank/bench/scenario"
+	"netbank/internal/cli"
 	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
@@ -62,10 +63,11 @@ type Command struct {
 	Kills         int           `help:"Number of leaders to kill, one every --seconds. 0: 20." group:"failover:"`
 	WorkersAfter  int           `help:"Number of workers after scaling out; in campaign, the most that automatic expansion runs. 0: 5." group:"scale-out, campaign:"`
 	WorkerSignIns float64       `help:"Passwords that each worker can check per second. 0: 15." group:"scale-out, campaign:"`
-	Settle        float64       `help:"In scale-out, seconds to wait after each command before sign-ins are counted. 0: 6, the time that balancers need to use new workers fully. In campaign, seconds by which workers are started ahead. 0: 12." group:"scale-out, campaign:"`
+	Settle        float64       `help:"In scale-out, seconds to wait after each command before sign-ins are counted. 0: 6, the time that balancers need to use new workers fully. In campaign, seconds by which workers are started ahead. 0: 12. In expansion, seconds after the start and after the command until payments are counted. 0: 20." group:"scale-out, campaign, expansion:"`
 	KillLeader    bool          `help:"Kill the leader as soon as the request for more workers is recorded." group:"scale-out:"`
 	Balancer      string        `help:"Balancer in front of the nodes: own (part of the lab) or haproxy (must be installed). In overload it is for --bottleneck passwords." enum:"own,haproxy," default:"" group:"scale-out, campaign, overload:"`
-	Rate          float64       `help:"Customers per second; in campaign, those during the sale; in overload, those of a --bottleneck, instead of --multiples. 0: as defined by the scenario." group:"failover, rolling, scale-out, campaign, overload:"`
+	Nginx         string        `help:"Let nginx balance the customers instead of HAProxy, by the upstream block of this file, such as deploy/nginx/customers.conf." group:"expansion:" placeholder:"FILE"`
+	Rate          float64       `help:"Customers per second; in campaign, those during the sale; in overload, those of a --bottleneck, instead of --multiples. 0: as defined by the scenario." group:"failover, rolling, scale-out, campaign, overload, expansion:"`
 	Down          float64       `help:"Seconds until a killed node is restarted. 0: as defined by the scenario." group:"failover, scale-out:"`
 	WebhookDelay  time.Duration `help:"How long the partner takes to answer a webhook. 0: 20ms."`
 	NoWebhooks    bool          `help:"Create redirect payments without a notification address."`
@@ -109,6 +111,11 @@ func (c *Command) Run() error {
 		}
 		if _, err := c.find(o.PeerOptions); err != nil {
 			return exit.Usage("%w", err)
+		}
+		if s.Name == expansionScenario {
+			if err := checkExpansion(&o); err != nil {
+				return exit.Usage("%w", err)
+			}
 		}
 		if o.Customers > lab.CustomersMax {
 			return exit.Usage("--customers is %d; it must be %d to %d", o.Customers, scenario.CustomersMin, lab.CustomersMax)
@@ -169,7 +176,7 @@ func (c *Command) options() (scenario.Options, error) {
 		Cold: c.Cold, Human: c.Human, CoreSpeed: c.CoreSpeed, NoLine: c.NoLine, Waiting: c.Waiting, WebhookDelay: c.WebhookDelay, NoWebhooks: c.NoWebhooks,
 		RecommendedWebhooks: c.RecommendedWebhooks, Bottleneck: c.Bottleneck,
 		Nodes: c.Nodes, Workers: c.Workers, Debits: c.Debits, Kills: c.Kills, Rate: c.Rate, Down: c.Down,
-		WorkersAfter: c.WorkersAfter, WorkerSignIns: c.WorkerSignIns, Settle: c.Settle, KillLeader: c.KillLeader, Balancer: c.Balancer,
+		WorkersAfter: c.WorkersAfter, WorkerSignIns: c.WorkerSignIns, Settle: c.Settle, KillLeader: c.KillLeader, Balancer: c.Balancer, Nginx: c.Nginx,
 	}
 	o.PeerOptions, o.Fast, o.Slowdown, o.DebitLoad, o.Stated = c.PeerFlags.options(), c.Fast, c.Slowdown, c.DebitLoad, c.StateCapacity
 	if c.Core != "simulated" && !o.Postgres {
@@ -307,6 +314,9 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 		result.Setting.CoreSeats = 0
 		result.Setting.CoreSought = true
 	}
+	if s.Name == expansionScenario {
+		describeExpansion(result, o.Nginx != "")
+	}
 	if o.Postgres {
 		result.Setting.CoreModel, result.Setting.CoreSpeed, result.Setting.CoreSync = report.PostgresCore, 0, true
 	}
@@ -374,6 +384,8 @@ func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 	addIf(o.WorkersAfter > 0, "--workers-after %d --worker-sign-ins %v --settle %v --balancer %s --down %v",
 		o.WorkersAfter, o.WorkerSignIns, o.Settle, cmp.Or(o.Balancer, "own"), o.Down)
 	addIf(o.WorkersAfter > 0 && o.KillLeader, "--kill-leader")
+	addIf(s.Name == expansionScenario, "--settle %v", o.Settle)
+	addIf(o.Nginx != "", "--nginx %s", cli.Quoted(o.Nginx))
 	addIf(o.Rate > 0, "--rate %v", o.Rate)
 	if len(o.Multiples) > 0 {
 		var multiples []string

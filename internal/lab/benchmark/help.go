@@ -23,12 +23,13 @@ var examples = map[string][]string{
 	"peers-overload": {"--core postgres"},
 	"failover":       {"--nodes 3 --workers 2 --kills 20 --rate 100"},
 	"scale-out":      {"--balancer haproxy"},
+	"expansion":      {"--pace 1 --settle 45", "--nginx deploy/nginx/customers.conf"},
 }
 
 // Help lists the scenarios.
 func (Command) Help() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Scenarios:\n  %-20s every scenario without peers in its short form, within ten minutes\n", Everything)
+	fmt.Fprintf(&b, "Scenarios:\n  %-20s every scenario that needs no other product, in its short form, within ten minutes\n", Everything)
 	for _, s := range append(scenario.Scenarios(), scenario.PeerScenarios()...) {
 		fmt.Fprintf(&b, "  %-20s %s\n", s.Name, s.Help)
 	}

@@ -29,6 +29,8 @@ type rig struct {
 	hashKinds   []string           // the password hashes of each bank
 	processes   []*harness.Process // of the running bank, in the order of their start
 	ports       []*ports.Block     // of the same
+	cgroups     []*cgroup          // of the same
+	env         []string           // of the same; nil: that of this process
 	generators  *generator.Processes
 	lowPriority *generator.Processes // Target.Afar of the running bank, if it asks for one
 
@@ -76,7 +78,12 @@ func (r *rig) lower() {
 	for _, reserved := range r.ports {
 		reserved.Release()
 	}
+	for _, group := range r.cgroups {
+		group.remove()
+	}
 	r.processes, r.ports = nil, nil
+	r.cgroups = nil
+	r.env = nil
 	if r.lowPriority != nil {
 		r.lowPriority.Close()
 		r.lowPriority = nil
@@ -128,6 +135,8 @@ func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, e
 	}()
 	t := &scenario.Target{Gateway: d.Gateway, NewAuthenticator: newAuthenticator, Processes: map[string]int{"generator": os.Getpid()}}
 	switch {
+	case len(b.NodePercents) > 0:
+		t.Cluster, err = r.raiseLimited(ctx, d, b)
 	case b.Pinned:
 		t.Cluster, err = r.raisePinned(ctx, d, b.CoreCapacity)
 	case b.Nodes > 1 || b.Workers > 0:
@@ -201,7 +210,7 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 	if b.HistoryRows > 0 {
 		d.Core, d.CoreModel, d.CoreNoSync = "postgres", "", false
 	}
-	if len(b.Front) > 0 || b.Proxy.Peer != "" {
+	if len(b.Front) > 0 || b.Proxy.Peer != "" || b.Nginx != "" {
 		d.BehindAddr = addrs[8]
 	}
 	if b.Messages {
@@ -218,7 +227,7 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 
 // run starts a program, and waits until a URL answers. An empty program is this one.
 func (r *rig) run(ctx context.Context, dir, name, ready string, limit time.Duration, program string, args ...string) error {
-	p, err := harness.Start(harness.Command{Program: program, Args: args, Log: filepath.Join(dir, name+".log")})
+	p, err := harness.Start(harness.Command{Program: program, Args: args, Env: r.env, Log: filepath.Join(dir, name+".log")})
 	if err != nil {
 		return err
 	}
@@ -290,7 +299,7 @@ func (r *rig) kinds(o scenario.Options, generators int) []string {
 		return slices.ContainsFunc(r.processes, func(p *harness.Process) bool { return p.Name() == name })
 	}
 	if o.Nodes > 1 || o.Workers > 0 || runs("balancer") {
-		workers := fmt.Sprintf("worker ×%d", o.Workers)
+		workers := fmt.Sprintf("worker ×%d", max(o.Workers, len(r.cgroups)-1))
 		if o.WorkersAfter > 0 {
 			workers += fmt.Sprintf(" to %d", o.WorkersAfter)
 		}

@@ -59,8 +59,8 @@ func (c *Cluster) Leader(ctx context.Context) (*Node, error) {
 	return c.Nodes[i], nil
 }
 
-// Start starts the nodes of one role and waits until they are ready. A worker that has never joined is invited first. run
-// starts the node with an index in Nodes. An error of failed ends the waiting.
+// Start starts the nodes of one role and waits until they are ready, or standby workers until they run. A worker that has never
+// joined is invited first. run starts the node with an index in Nodes. An error of failed ends the waiting.
 func (c *Cluster) Start(ctx context.Context, role string, run func(i int), failed func() error) error {
 	var started []*Node
 	for i, n := range c.Nodes {
@@ -76,7 +76,11 @@ func (c *Cluster) Start(ctx context.Context, role string, run func(i int), faile
 		started = append(started, n)
 	}
 	for _, n := range started {
-		if err := (Client{Transport: c.Transport}).Await(ctx, n.ReadyURL(), ReadyLimit, failed); err != nil {
+		url := n.ReadyURL()
+		if n.Standby {
+			url = "http://" + n.Operator + "/livez"
+		}
+		if err := (Client{Transport: c.Transport}).Await(ctx, url, ReadyLimit, failed); err != nil {
 			return withLastLine(err, n.Log)
 		}
 	}

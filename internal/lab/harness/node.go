@@ -14,6 +14,7 @@ type Node struct {
 	Dir, Log, JoinTokenFile     string
 	Customer, Partner, Operator string
 	Peer                        string // empty for a worker, and for a node that runs alone
+	Standby                     bool   // a worker that is not ready until an operator needs it
 }
 
 // NewNode returns a node whose files are in dir. addrs are for customers, partners, operators and, if there is a fourth,
@@ -36,6 +37,9 @@ func (n *Node) ReadyURL() string { return "http://" + n.Operator + "/readyz" }
 // Flags returns the flags for the node's directory and addresses.
 func (n *Node) Flags() []string {
 	flags := []string{"--data-dir", n.Dir, "--customer-addr", n.Customer, "--partner-addr", n.Partner, "--operator-addr", n.Operator}
+	if n.Standby {
+		flags = append(flags, "--standby")
+	}
 	if n.Peer != "" {
 		flags = append(flags, "--peer-addr", n.Peer)
 	}
