@@ -31,6 +31,7 @@ type child struct {
 	changed func() // called when it has been started or has ended
 	kept    bool
 	stands  atomic.Bool
+	cgroup  string // directory of the control group that it joins when it starts; empty: none
 }
 
 // newChild returns a child whose files are in dir. An empty program is this one.
@@ -48,6 +49,11 @@ func exitConfigured(code int) bool {
 }
 
 func (c *child) recordPID(pid int) {
+	if c.cgroup != "" && pid != 0 {
+		if err := os.WriteFile(filepath.Join(c.cgroup, "cgroup.procs"), []byte(strconv.Itoa(pid)), 0o600); err != nil {
+			say("%s cannot join its control group: %v", c.Name(), err)
+		}
+	}
 	file := strings.TrimSuffix(c.Log, ".log") + ".pid"
 	if pid == 0 {
 		os.Remove(file) // it may stay down for long, and its number be given to another

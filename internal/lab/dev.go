@@ -92,6 +92,7 @@ type Dev struct {
 	CoreNoSync  bool   `help:"Let the core answer before its record is on disk. For measurements only; mention it with the results." hidden:""`
 	CustomerTLS bool   `help:"Serve the customer pages with TLS, at HAProxy and at the nodes. For measurements only." hidden:""`
 	Standby     bool   `help:"Keep the --workers idle until 'netbank scale out' needs them. For measurements only." hidden:""`
+	Cgroups     string `help:"Directory of a control group for each node, separated by colons. For measurements only." hidden:""`
 	BehindAddr  string `help:"Customer address of a bank of one process, or of HAProxy, when something else listens at --customer-addr." hidden:""`
 	// BalancerLog takes the balancer's warnings; nil: standard error.
 	BalancerLog io.Writer `kong:"-"`

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -85,8 +86,12 @@ func (d *Dev) openNodes(ctx context.Context) (_ *nodes, err error) {
 	if err != nil {
 		return nil, &exit.Error{Code: exit.CodeAddress, Err: err}
 	}
-	for _, m := range n.cluster.Nodes {
+	cgroups := filepath.SplitList(d.Cgroups)
+	for i, m := range n.cluster.Nodes {
 		c := newChild(d.DataDir, m.Name, "", d.memberArgs(m, false)...)
+		if i < len(cgroups) {
+			c.cgroup = cgroups[i]
+		}
 		c.kept, c.changed = d.Restart || d.Nodes == 1 && !m.IsWorker(), n.wake
 		n.file.Nodes, n.children = append(n.file.Nodes, d.entry(m, 0)), append(n.children, c)
 	}

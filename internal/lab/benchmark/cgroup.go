@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 )
 
 const (
@@ -103,33 +102,15 @@ func (g *cgroup) write(name, text string) error {
 	return os.WriteFile(filepath.Join(g.dir, name), []byte(text), 0o600)
 }
 
-// add moves a process and its descendants, present and future, into the group.
-func (g *cgroup) add(pid int) error {
-	if err := g.write("cgroup.procs", strconv.Itoa(pid)); err != nil && !errors.Is(err, syscall.ESRCH) {
-		return fmt.Errorf("benchmark: limiting process %d: %w", pid, err)
+// processes returns the ids of the processes in the group.
+func (g *cgroup) processes() (pids []int) {
+	text, _ := os.ReadFile(filepath.Join(g.dir, "cgroup.procs")) // an unreadable group has none, and callers notice that
+	for field := range strings.FieldsSeq(string(text)) {
+		pid, _ := strconv.Atoi(field)
+		pids = append(pids, pid)
 	}
-	children, err := childrenOf(pid)
-	for _, child := range children {
-		err = errors.Join(err, g.add(child))
-	}
-	return err
+	return pids
 }
 
 // remove fails while the group has a process. An empty group that stays does no harm.
 func (g *cgroup) remove() { _ = os.Remove(g.dir) }
-
-// childrenOf returns the processes that any thread of a process has started.
-func childrenOf(pid int) (children []int, _ error) {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
-	for _, thread := range threads {
-		text, err := os.ReadFile(filepath.Join(thread, "children"))
-		if _, ended := os.Stat(thread); err != nil && ended == nil {
-			return nil, fmt.Errorf("benchmark: finding the children of process %d: %w", pid, err)
-		}
-		for field := range strings.FieldsSeq(string(text)) {
-			child, _ := strconv.Atoi(field)
-			children = append(children, child)
-		}
-	}
-	return children, nil
-}

@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 
 	"netbank/bench/demo"
 	"netbank/bench/machine"
@@ -45,35 +48,38 @@ func describeExpansion(result *report.Result, behindNginx bool) {
 // limited is a cluster whose nodes each have a share of a processor.
 type limited struct {
 	scenario.Cluster
-	nodes []demo.Node
-	nginx *nginx // nil: HAProxy serves the customers
+	nodes   []demo.Node
+	cgroups []*cgroup // in the order of the nodes
+	nginx   *nginx    // nil: HAProxy serves the customers
 }
 
-// raiseLimited starts a coordinator and standby workers. They get their shares only then, so that the import is quick.
+// raiseLimited starts a coordinator and standby workers. They have their shares from the start, when they measure their speed.
 func (r *rig) raiseLimited(ctx context.Context, d *lab.Dev, b scenario.Bank) (scenario.Cluster, error) {
-	d.Workers = len(b.NodePercents) - 1
-	d.Standby = true
-	// Otherwise each node would size itself for all processors of this machine.
-	r.env = append(os.Environ(), "GOMAXPROCS=2")
-	cluster, err := r.raiseCluster(ctx, d, b.CoreCapacity)
-	if err != nil {
-		return nil, err
-	}
-	l := &limited{Cluster: cluster}
-	if l.nodes, err = cluster.Nodes(ctx); err != nil {
-		return nil, err
-	}
-	for i, percent := range b.NodePercents {
+	var dirs []string
+	for _, percent := range b.NodePercents {
 		group, err := newCgroup(percent)
 		if err != nil {
 			return nil, err
 		}
 		r.cgroups = append(r.cgroups, group)
-		if l.nodes[i].PID == 0 {
-			return nil, fmt.Errorf("benchmark: %s does not run", l.nodes[i].Name)
-		}
-		if err := group.add(l.nodes[i].PID); err != nil {
-			return nil, err
+		dirs = append(dirs, group.dir)
+	}
+	d.Cgroups = strings.Join(dirs, string(filepath.ListSeparator))
+	d.Workers = len(dirs) - 1
+	d.Standby = true
+	// Otherwise each node would count on all processors of this machine, and expect that many times its true speed.
+	r.env = append(os.Environ(), "GOMAXPROCS=1")
+	cluster, err := r.raiseCluster(ctx, d, b.CoreCapacity)
+	if err != nil {
+		return nil, err
+	}
+	l := &limited{Cluster: cluster, cgroups: r.cgroups}
+	if l.nodes, err = cluster.Nodes(ctx); err != nil {
+		return nil, err
+	}
+	for i, node := range l.nodes {
+		if !slices.Contains(l.cgroups[i].processes(), node.PID) {
+			return nil, fmt.Errorf("benchmark: %s is not in its control group, so its speed is not limited; see balancer.log in %s", node.Name, d.DataDir)
 		}
 	}
 	if b.Nginx != "" {
@@ -95,11 +101,11 @@ func (l *limited) Scale(ctx context.Context, words ...string) (string, error) {
 // Used counts a node's hashing processes too, which take most of its share.
 func (l *limited) Used() map[string]machine.Process {
 	all := l.Cluster.Used()
-	for _, node := range l.nodes {
+	for i, node := range l.nodes {
 		used := all[node.Name]
-		children, _ := childrenOf(node.PID) // cgroup.add has read them before
-		for _, child := range children {
-			used.CPU += machine.Used(child).CPU
+		used.CPU = 0
+		for _, pid := range l.cgroups[i].processes() {
+			used.CPU += machine.Used(pid).CPU
 		}
 		all[node.Name] = used
 	}

@@ -67,12 +67,21 @@ func readNginx(path string) (*nginx, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--nginx: %w", err)
 	}
-	block := nginxUpstream.FindSubmatch(nginxComment.ReplaceAll(text, nil))
-	if block == nil {
+	rules, found := upstreamRules(text)
+	if !found {
 		return nil, fmt.Errorf("--nginx: %s has no block \"upstream netbank_customers\"; give a file like deploy/nginx/customers.conf", path)
 	}
 	program, err := lab.FindServer("nginx")
-	return &nginx{program: program, rules: string(nginxServer.ReplaceAll(block[1], nil))}, err
+	return &nginx{program: program, rules: rules}, err
+}
+
+// upstreamRules returns the customers' upstream block of a file, without its servers.
+func upstreamRules(file []byte) (rules string, found bool) {
+	block := nginxUpstream.FindSubmatch(nginxComment.ReplaceAll(file, nil))
+	if block == nil {
+		return "", false
+	}
+	return string(nginxServer.ReplaceAll(block[1], nil)), true
 }
 
 // raiseNginx starts nginx at the customers' address.

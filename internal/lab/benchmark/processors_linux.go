@@ -3,8 +3,10 @@ package benchmark
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -31,14 +33,17 @@ func pin(pid int, processors ...int) error {
 		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
 		for _, thread := range threads {
 			id, _ := strconv.Atoi(filepath.Base(thread))
-			if err := unix.SchedSetaffinity(id, &set); err != nil && !errors.Is(err, unix.ESRCH) {
+			children, unread := os.ReadFile(filepath.Join(thread, "children"))
+			if err := errors.Join(unread, unix.SchedSetaffinity(id, &set)); err != nil && !errors.Is(err, unix.ESRCH) {
 				return fmt.Errorf("benchmark: pinning thread %d: %w", id, err)
+			}
+			for child := range strings.FieldsSeq(string(children)) {
+				id, _ := strconv.Atoi(child)
+				if err := pin(id, processors...); err != nil {
+					return err
+				}
 			}
 		}
 	}
-	children, err := childrenOf(pid)
-	for _, child := range children {
-		err = errors.Join(err, pin(child, processors...))
-	}
-	return err
+	return nil
 }
