@@ -52,12 +52,16 @@ func (r *Result) expansionSection() section {
 	if p := r.expansionPicture(); p != nil {
 		s.Pictures = []*picture{p}
 	}
+	for i := range r.Phases {
+		if p := &r.Phases[i]; p.Expansion != nil {
+			s.List = append(s.List, fmt.Sprintf("The %s nodes have %s. Each share stands for a machine.", p.Name, p.Expansion.Nodes()))
+		}
+	}
 	return s
 }
 
 func (r *Result) expansionPicture() *picture {
 	var all []*series
-	var described []string
 	var last *Expansion
 	for i := range r.Phases {
 		p := &r.Phases[i]
@@ -66,16 +70,14 @@ func (r *Result) expansionPicture() *picture {
 		}
 		last = p.Expansion
 		all = append(all, &series{name: p.Name + "\nnodes", points: last.smoothed(), hue: hues()[len(all)%grey], dashes: dashes(len(all)), width: 2})
-		described = append(described, fmt.Sprintf("The %s nodes have %s.", p.Name, last.Nodes()))
 	}
 	if last == nil {
 		return nil
 	}
-	nodes := strings.Join(described, " ")
 	return &picture{
 		Name: expansionName, Title: "From one node to three, in a rush",
-		Alt:     fmt.Sprintf("Settled payments over time. An operator adds the workers at second %d. %s", last.CommandSecond, nodes),
-		Caption: fmt.Sprintf("Each point is the mean of the %d seconds before it. A share of a processor stands for a machine. %s", expansionSmoothing, nodes),
+		Alt:     fmt.Sprintf("Settled payments over time. An operator adds the workers at second %d.", last.CommandSecond),
+		Caption: fmt.Sprintf("Each point is the mean of the %d seconds before it.", expansionSmoothing),
 		unit:    "payments by password per second",
 		height:  timelineHeight,
 		draw: func(c draw.Canvas, _ bool) {
