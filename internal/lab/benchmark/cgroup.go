@@ -72,8 +72,8 @@ func newCgroup(percent int) (*cgroup, error) {
 		group, err = parent.create(percent)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot give a node %d %% of a processor: %w; this needs Linux with writable control groups, "+
-			"so run it as root, and not in an unprivileged container", percent, err)
+		return nil, fmt.Errorf("cannot give each node a share of a processor: %w; this needs Linux with writable control groups of version 1 or 2, "+
+			"so run it as root, and not in an unprivileged container", err)
 	}
 	return group, nil
 }
