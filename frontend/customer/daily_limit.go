@@ -82,7 +82,7 @@ func (c *Pages) addLimits(q *request, view *web.Security) {
 	have, err := c.Sessions.Factors(q.session)
 	if err != nil || !current {
 		if view.Alert == "" {
-			view.Alert = c.text(q, "limit-unseen")
+			c.setAlert(q, &view.Frame, "limit-unseen")
 		}
 		return
 	}
@@ -102,7 +102,8 @@ func (c *Pages) addLimits(q *request, view *web.Security) {
 		case why == "limit-changed":
 			view.Done = done
 		case why == "limit-amount", why == "limit-later":
-			view.Alert, view.Faulty = c.text(q, "alert-"+why, args...), "limit-"+currency
+			c.setAlert(q, &view.Frame, "alert-"+why, args...)
+			view.Faulty = "limit-" + currency
 			c.noteShown(q, &view.Frame, trace{text: "alert-" + why, code: why})
 		}
 	}

@@ -78,7 +78,7 @@ func (c *Pages) entry(q *request) {
 	c.alert(q, &view.Frame, "wrong", "malformed", "address", "sign-in-busy", "cookies", "cancel-unknown")
 	if reason := lostSession(err); why == "session" && reason != "" {
 		// Only a customer who was sent here from a later step had been signed in for this payment.
-		view.Alert = c.text(q, "alert-"+reason)
+		c.setAlert(q, &view.Frame, "alert-"+reason)
 		c.noteShown(q, &view.Frame, trace{text: "alert-" + reason, code: reason})
 	}
 	if view.Scan = q.scanOffer(); view.Scan != nil {

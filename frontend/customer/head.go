@@ -11,8 +11,10 @@ import (
 func (c *Pages) head(ctx *fasthttp.RequestCtx) {
 	c.hardening.Set(ctx)
 	ctx.SetContentType("text/html; charset=utf-8")
+	pageName{step: "unopened"}.set(ctx)
 	if id, ok := ctx.UserValue("id").(string); ok {
 		if payment, err := journal.ParsePaymentID(id); err != nil || !c.Sessions.CheckLink(payment, ctx.QueryArgs().Peek("s")) {
+			pageName{step: "not-found"}.set(ctx)
 			ctx.SetStatusCode(fasthttp.StatusNotFound)
 		}
 	}

@@ -23,6 +23,7 @@ type messagePage struct {
 	page      string    // name of the page: the heading is page-title, the text page-text
 	args      []string  // arguments of the text
 	code      string    // why something was refused, as a code; empty if nothing was
+	why       string    // code for pageHeader, if only a further sentence says that a try has failed
 	text      string    // key of the text, if it is not page-text
 	more      []string  // keys of further sentences
 	sentences []string  // complete sentences after those
@@ -71,6 +72,7 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 		Frame: c.frame(q, t.page+"-title"), Tone: t.tone, Heading: c.text(q, t.page+"-title"), Line: t.place, Primary: t.primary, Also: t.also, Offer: t.offer,
 		Paragraphs: []string{c.text(q, text, t.args...)}, Passkey: t.passkey, Done: t.done,
 	}
+	q.why = cmp.Or(whyOf(text), t.why)
 	if t.passkey != nil {
 		c.allowScript(q, &view.Frame)
 	}

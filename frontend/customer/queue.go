@@ -212,6 +212,7 @@ func (c *Pages) showQueued(q *request, sent journal.Millis, queued cluster.Queue
 	}
 	if q.cancelUnknown() {
 		t.more = append(t.more, "alert-cancel-unknown")
+		t.why = whyOf("alert-cancel-unknown")
 	}
 	t.pollAfter(queuePollSeconds, q.queuePage(sent))
 	if hold {

@@ -125,5 +125,6 @@ func (c *Pages) noteShown(q *request, f *web.Frame, t trace) {
 	}
 	if t.refusal {
 		f.Reference += " " + t.code
+		q.why = cmp.Or(q.why, t.code)
 	}
 }

@@ -46,6 +46,8 @@ type request struct {
 	byPasskey     bool             // the customer comes by passkey, or may, so that no password has to be checked
 	refused       string           // why the request was refused, as a code; empty if it was not
 	unsure        bool             // a confirmation may have been submitted, and it is not known whether it was recorded
+	heading       string           // key of the page's heading, without -title; see pageHeader
+	why           string           // code of the alert or the refusal that the page shows; empty if it shows none
 }
 
 // id returns the payment's number in the path, or "" if the page belongs to no payment.

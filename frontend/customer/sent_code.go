@@ -154,7 +154,7 @@ func (c *Pages) addCodeState(q *request, view *web.Code, sent *session.CodeState
 		view.Limit = c.text(q, "message-exhausted")
 		view.Exhausted = true
 		if q.failedWithEndedCode() { // the usual alerts say to ask for another
-			view.Alert = c.text(q, "alert-code-ended")
+			c.setAlert(q, &view.Frame, "alert-code-ended")
 		}
 	case wait > time.Minute:
 		view.Limit = c.text(q, "message-hourly", "Time", c.at(q, sent.Next, "15:04:05 MST"), "Minutes", minutes(wait))

@@ -104,7 +104,7 @@ func (c *Pages) signInPage(q *request) {
 		if !errors.Is(err, session.ErrReplaced) { // the other texts speak of a payment
 			reason = "session-over"
 		}
-		view.Alert = c.text(q, "alert-"+reason)
+		c.setAlert(q, &view.Frame, "alert-"+reason)
 	}
 	c.noteLastRefusal(q, &view.Frame, "enter")
 	c.render(q, fasthttp.StatusOK, &view)

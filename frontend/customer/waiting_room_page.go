@@ -155,6 +155,7 @@ func (c *Pages) writePlaceJSON(q *request, s placeJSON, again time.Duration) {
 	if err != nil {
 		c.Logger.Error("customer: a place in the line cannot be written", "reference", edge.Reference(q.RequestCtx), "error", err)
 	}
+	pageName{step: "line", why: s.Code}.set(q.RequestCtx)
 	q.Response.Header.Del("Location") // where a person would have been led
 	q.SetStatusCode(fasthttp.StatusOK)
 	q.SetContentType("application/json")
