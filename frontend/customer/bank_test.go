@@ -308,7 +308,11 @@ func (v *browser) request(method, address, form string) *fasthttp.RequestCtx {
 func (v *browser) fail(method, address string, status int) page {
 	ctx := v.request(method, address, "")
 	v.h.pages.Fail(ctx, status)
-	return pageOf(ctx, address)
+	p := pageOf(ctx, address)
+	if strings.HasPrefix(string(p.header.ContentType()), "text/html") {
+		v.checkName(p)
+	}
+	return p
 }
 
 func (v *browser) send(method, address string, form url.Values) page {
@@ -395,8 +399,14 @@ func (v *browser) check(p page) {
 			t.Errorf("%s holds an account number in full", p.address)
 		}
 	}
-	if p.status == fasthttp.StatusSeeOther || strings.HasPrefix(p.address, "/static/") ||
-		strings.Contains(p.address, "/qr?") || strings.HasPrefix(p.body, "{") {
+	if p.status == fasthttp.StatusSeeOther || strings.HasPrefix(p.address, "/static/") || strings.Contains(p.address, "/qr?") {
+		if p.name() != "" {
+			t.Errorf("%s is no page, but is named %q", p.address, p.name())
+		}
+		return
+	}
+	v.checkName(p)
+	if strings.HasPrefix(p.body, "{") {
 		return
 	}
 	if m := rawKey.FindString(p.body); m != "" {

@@ -78,6 +78,8 @@ func whyOf(sentence string) string {
 		return CodeBusy
 	case "alert-reset-soon": // the same words
 		return "message-soon"
+	case "alert-reset-unsent": // the same words as for a mandate
+		return "message-down"
 	case "limit-unseen":
 		return CodeUnseen
 	}

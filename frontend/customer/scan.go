@@ -171,4 +171,5 @@ func (c *Pages) pollAfterScan(q *request) {
 		answer = placeJSON{State: "over", Open: with(q.step("return"), "seen", strconv.FormatUint(uint64(q.payment.Version), 10))}
 	}
 	c.writePlaceJSON(q, answer, 0)
+	pageName{step: "scan"}.set(q.RequestCtx) // the answer has the line's format, but is about no place
 }
