@@ -211,3 +211,27 @@ func TestCertificate_IsEnoughOnlyWhereThereIsNoToken(t *testing.T) {
 	tokens.Operator = token
 	b.open("/actions/level").shows(401)
 }
+
+func TestScaleOut_LeadsWhoIsSignedOutThroughTheSignInToItsForm(t *testing.T) {
+	const button = "/sign-in?next=%2Factions%2Fscale-out"
+	port := tokenPort(t, io.Discard, &Tokens{token, supportToken})
+	b := newTab(t, port, "")
+	if b.open("/scale").shows(200, "Scale out"); !b.hasLink(button) || b.hasLink("/actions/") {
+		t.Fatalf("the button is missing, or is not the only one:\n%s", b.page)
+	}
+	address, fields := b.open(button).shows(200).form("/sign-in")
+	fields.Set("token", token)
+	if b.post(address, fields).shows(200, "Workers to add"); b.at != "/actions/scale-out" {
+		t.Errorf("it leads to %s", b.at)
+	}
+	b.open("/scale").shows(200, "Target 2") // as before
+
+	if support := newTab(t, port, "").signIn(supportToken).open("/scale"); support.hasLink(button) {
+		t.Error("a role that may not act has the button")
+	}
+	left := regexp.MustCompile(`Can be added (\d+)`).FindStringSubmatch(b.text())[1]
+	b.preview("scale-out?more="+left).confirm("sale").shows(200, "The target is set")
+	if newTab(t, port, "").open("/scale").shows(200, "Can be added 0").hasLink(button) {
+		t.Error("the button is offered without a worker to add")
+	}
+}

@@ -148,12 +148,23 @@ func (c *consoleLab) signInAndOut(t *testing.T) {
 	o.reads("Sign in to continue")
 }
 
-func (c *consoleLab) scaleAndDrain(t *testing.T) {
-	o := c.signedIn(t, "en")
-	o.until("the provider has answered", func() bool { o.goTo("/scale"); return !strings.Contains(o.text(), "Running\nnot known") })
-	o.click(`a[href="/actions/scale-out"]`)
+// signsInToScaleOut takes a visitor who is signed out from the page Scale to the form.
+func (o *operator) signsInToScaleOut(token string) {
+	o.t.Helper()
+	o.goTo("/scale")
+	o.inspect("scale-signed-out")
+	o.click("#scale-out")
+	o.sees("#token")
+	o.fill("#token", token+"\r")
 	o.sees("#more")
 	o.inspect("action-scale-out-form")
+}
+
+func (c *consoleLab) scaleAndDrain(t *testing.T) {
+	o := c.guest(t, "en", true)
+	o.until("the provider has answered", func() bool { o.goTo("/scale"); return !strings.Contains(o.text(), "Running\nnot known") })
+	c.guest(t, "zh-CN", true).signsInToScaleOut(c.token)
+	o.signsInToScaleOut(c.token)
 	o.previews()
 	o.confirms("scale-out", "Workers 0 1", "the sale begins")
 	o.inspect("action-result")

@@ -20,6 +20,7 @@ type scaleView struct {
 	Headline, Tone string     // the end of a message's key, or nothing, and a class
 	Workers, Level settingView
 	Left           int    // workers that can be added
+	ScaleOut       string // where the button leads; empty: there is none
 	Fewer          uint32 // workers to remove, to begin with: those of a temporary change
 	Classes        []classView
 }
@@ -56,6 +57,9 @@ func (p *Console) scalePage(w http.ResponseWriter, r *http.Request) {
 			v.NoHelp = h.Verdict.Text(verdict.Language(l.language)).NoHelp
 		}
 		v.Left = workersLeft(&s)
+		if v.Left > 0 {
+			v.ScaleOut = who.wayTo("/actions/scale-out")
+		}
 		v.Fewer = max(s.Workers.Value-min(s.Workers.Base, s.Workers.Value), 1)
 		for _, class := range closableClasses {
 			v.Classes = append(v.Classes, classView{class, policy.Shares[class], slices.Contains(policy.Closed, class)})

@@ -97,6 +97,17 @@ func (p *Console) accountOf(r *http.Request) account {
 	return a
 }
 
+// wayTo returns the address that leads to an action's form, through the sign-in if need be; empty: the visitor's role may not act.
+func (a account) wayTo(form string) string {
+	switch {
+	case a.MayAct:
+		return form
+	case a.SignIn != "":
+		return signInFor(form)
+	}
+	return ""
+}
+
 // signInFor returns the address of the sign-in form that leads on to a page.
 func signInFor(page string) string { return "/sign-in?next=" + url.QueryEscape(page) }
 
