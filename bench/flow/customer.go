@@ -224,6 +224,7 @@ func (c *Customer) load(method, address string, body []byte) (*Page, error) {
 			continue
 		}
 		page := &Page{URL: address, Status: resp.StatusCode(), Body: append([]byte(nil), resp.Body()...)}
+		page.Name = string(resp.Header.Peek("Netbank-Page"))
 		page.refresh(string(resp.Header.Peek("Refresh")))
 		ParsePage(page)
 		c.Last = strconv.Itoa(page.Status) + " " + strings.TrimPrefix(pathOf(address), c.site.base.Scheme+"://"+c.site.base.Host)

@@ -16,6 +16,7 @@ import (
 type Page struct {
 	URL    string // absolute, after redirects
 	Status int
+	Name   string // the header Netbank-Page, such as "sign-in; why=wrong"
 	Body   []byte // owned by the page
 	Forms  []Form
 	Links  []string // as written in the page

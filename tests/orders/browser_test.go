@@ -3,6 +3,7 @@
 package orders
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -55,6 +56,21 @@ func (b *browser) show(page *flow.Page, err error) {
 	b.s.must(err)
 	b.page = page
 	b.s.note(fmt.Sprint(b.rights[1:], " ", b.client.Last, " ", b.address().Query().Get("why")))
+	b.s.must(checkName(page))
+}
+
+// checkName compares the header Netbank-Page with the page.
+func checkName(page *flow.Page) error {
+	step, _, refused := strings.Cut(page.Name, "; why=")
+	alerts := bytes.Contains(page.Body, []byte(`id="alert"`))
+	asksToSignIn := bytes.Contains(page.Body, []byte(`autocomplete="current-password"`))
+	switch {
+	case step == "", alerts && !refused:
+	case step == "sign-in" && (alerts != refused || !asksToSignIn):
+	default:
+		return nil
+	}
+	return fmt.Errorf("the name %q does not fit the page %s", page.Name, page.URL)
 }
 
 func (b *browser) address() *url.URL {
