@@ -36,9 +36,11 @@ jq -nr --argjson s "$freeze" --argjson rate "$rate" '
 	def ms: 1000 * . | round; def at($q): [0, $s - 10 * (1 - $q)] | max | ms;
 	"| generator | requests measured | p50 | p95 | p99 | p99.9 | max |", "|---|--:|--:|--:|--:|--:|--:|",
 	"| arithmetic: who comes evenly, and waits for the end of the freeze | \(10 * $rate) | \(at(0.50)) | \(at(0.95)) | \(at(0.99)) | \(at(0.999)) | \($s|ms) |"'
-row "netbank, open loop" go "$at" own "$here/own.sh" "$data" open
-row "netbank, open loop, counted from the sending" go "$at" own "$here/own.sh" "$data" open-from-sending
-row "netbank, closed loop" go "$at" own "$here/own.sh" "$data" closed
+if [ -r "$here/own_test.go" ]; then # an installation has no source
+	row "netbank, open loop" go "$at" own "$here/own.sh" "$data" open
+	row "netbank, open loop, counted from the sending" go "$at" own "$here/own.sh" "$data" open-from-sending
+	row "netbank, closed loop" go "$at" own "$here/own.sh" "$data" closed
+fi
 WRK=wrk2 row "wrk2 -c64 -R$rate" wrk2 "$wrk2_at" wrk2_json "$here/wrk.sh" "$data" -t2 -c64 -d20s -R"$rate"
 row "wrk -c64" wrk "$at" wrk_json "$here/wrk.sh" "$data" -t2 -c64 -d10s
 row "vegeta -rate=$rate" vegeta "$at" vegeta_json "$here/vegeta-page.sh" "$data" -rate="$rate" -duration=10s

@@ -100,6 +100,9 @@ func TestFromThePackages(t *testing.T) {
 	}, ".deb: OK", ".tar.gz: OK", "Version: "+version(t), "Architecture: "+runtime.GOARCH, "ExecStart=/usr/bin/netbank serve", "netbank "+version(t)+", ")
 	s.expect([]string{"cmp {archive,deb/usr}/share/doc/netbank/commands.md", "cat archive/share/doc/netbank/{commands.md,README.md,docs/runbook.md}"},
 		"# Runbook", "## Run it", "Exit codes:", "--bank-logo=FILE", "## netbank cluster\n", "## netbank cluster rotate-authority\n", "## netbank-lab bench\n", "--kill-leader")
+	for _, prefix := range []string{"archive", "deb/usr"} {
+		hasLoadScripts(s, filepath.Join(s.home, prefix, "share/doc/netbank/bench"))
+	}
 	bin := filepath.Join(s.home, "deb/usr/bin")
 	for name, test := range map[string]func(*shell){
 		"behind HAProxy with TLS": behindHAProxy, "other machines": otherMachines, "a replaced host": replacedHost,
@@ -110,6 +113,24 @@ func TestFromThePackages(t *testing.T) {
 			test(newShell(t, bin))
 		})
 	}
+}
+
+// hasLoadScripts compares an installation's folder bench with the repository's.
+func hasLoadScripts(s *shell, bench string) {
+	s.Helper()
+	list := func(dir, filter string) string {
+		return s.run("(cd " + dir + "/external && find . -type f " + filter + ` \( -perm -u+x -printf '%p runs\n' -o -print \) | sort)`)
+	}
+	source, err := filepath.Abs(filepath.Join(root, "bench"))
+	if err != nil {
+		s.Fatal(err)
+	}
+	got := list(bench, "")
+	want := list(source, "! -name '*.go' ! -name '*.pyc' ! -name '*.log'")
+	if got != want || !strings.Contains(got, "./wrk.sh runs\n") {
+		s.Errorf("%s has\n%s\nwant\n%s", bench, got, want)
+	}
+	s.expect([]string{"cat " + bench + "/{demo,report}/schema.json", "if " + bench + "/external/own.sh bank open; then exit 1; fi"}, "run own.sh in a clone")
 }
 
 func completion(s *shell, share string) {
