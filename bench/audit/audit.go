@@ -95,8 +95,12 @@ func (r *Report) OK() bool { return r.FindingsCount == 0 }
 // String summarises the report in a few lines.
 func (r *Report) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "audit: %d payments: %d settled, %d not charged (%d reversed), %d never confirmed, %d unresolved; %d references at the core, %d debited; %d statements to clients; longest from grant to end %d ms; %d findings",
-		r.Payments, r.Settled, r.NotCharged, r.Reversed, r.Received, r.Unresolved, r.References, r.Debited, r.Told, r.LongestMs, r.FindingsCount)
+	fmt.Fprintf(&b, "audit: %d payments: %d settled, %d not charged (%d reversed), %d never confirmed, %d unresolved; %d references at the core, %d debited",
+		r.Payments, r.Settled, r.NotCharged, r.Reversed, r.Received, r.Unresolved, r.References, r.Debited)
+	if r.Told > 0 { // an outside tool's answers are not seen
+		fmt.Fprintf(&b, "; %d statements to clients", r.Told)
+	}
+	fmt.Fprintf(&b, "; longest from grant to end %d ms; %d findings", r.LongestMs, r.FindingsCount)
 	if r.Mandates > 0 || r.Refunds > 0 {
 		fmt.Fprintf(&b, "; settled were %d debits under %d mandates, and %d refunds", r.ByMandate, r.Mandates, r.Refunds)
 	}

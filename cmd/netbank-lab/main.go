@@ -59,7 +59,7 @@ type program struct {
 	Up       lab.Up           `cmd:"" group:"Test an installation:" help:"Run the bank that 'netbank init' has written on this machine."`
 	Pay      staging.Pay      `cmd:"" group:"Test an installation:" help:"Make a test payment at any bank, as partner and as customer."`
 	Rehearse staging.Rehearse `cmd:"" group:"Test an installation:" help:"Run a sale against a staging bank; say what a rate needs."`
-	Drive    staging.Drive    `cmd:"" group:"Test an installation:" help:"Run a script for wrk, vegeta or k6 against any bank."`
+	Drive    staging.Drive    `cmd:"" group:"Test an installation:" help:"Load any bank with JMeter, Locust, k6, vegeta or wrk."`
 
 	Core     core         `cmd:"" group:"Run a core:" help:"Run the simulated core, or check its ledger."`
 	Postgres postgresCore `cmd:"" name:"postgres-core" group:"Run a core:" help:"Run the reference core: JSON over HTTPS, on PostgreSQL."`

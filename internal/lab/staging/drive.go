@@ -3,72 +3,176 @@ package staging
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"syscall"
 	"time"
 
+	"github.com/alecthomas/kong"
+
+	"netbank/frontend/ops"
 	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
 )
 
-// Drive is the command that runs an outside load tool against a bank, with the test customers of a rehearsal.
+// Drive is the command that lets an outside load tool run against a bank, with the test customers of a rehearsal.
 type Drive struct {
 	stagingFlags
 	Script    []string `arg:"" optional:"" help:"After --: a script of bench/external, or your own, and its arguments."`
+	Out       string   `help:"Instead of running a script, write what load tools need to this folder, and wait for Ctrl-C. It must be new, empty or an earlier run's." type:"path" placeholder:"DIR"`
+	JSON      string   `name:"json" help:"Also write the result to this file, as JSON." type:"path" placeholder:"FILE"`
 	Customers int      `help:"Test customers, each with a mandate. Flows need 30 for each payment a second, because a one-time code is valid once." default:"600"`
-	Payments  int64    `help:"The most payments that the script may make." default:"10000"`
+	Payments  int64    `help:"The most payments that the tool may make." default:"10000"`
 }
 
 // Help is what `netbank-lab drive --help` says first.
 func (*Drive) Help() string {
 	return `Examples:
-  netbank-lab drive bank -- bench/external/k6.sh k6-flow.js -e RATE=20
-  netbank-lab drive bank --payments 60000 -- bench/external/vegeta-debit.sh -rate=1000 -duration=50s | vegeta report
+  netbank-lab drive bank --out load                       # for JMeter or Locust; see docs/load-testing.md
+  scripts=/usr/share/doc/netbank/bench/external           # in a clone: bench/external
+  netbank-lab drive bank --json result.json -- $scripts/k6.sh k6-flow.js -e RATE=20
+  netbank-lab drive -- $scripts/vegeta-debit.sh -rate=100 -duration=10s | vegeta report   # at the demo bank
 
-It asks, enrols test customers, runs the script, audits, and cleans up, also after Ctrl-C. The script's first argument is a temporary folder that describes the bank. Only the script writes to standard output. For a bank without a folder, write "" in its place. With a real core, real money moves. The exit code is 0 only if the script succeeds and the audit finds nothing.`
+It asks, enrols test customers, and writes a folder with their secrets and the bank's addresses. With --out, it keeps them until Ctrl-C, for 12 hours at most, while you run your tool. A script gets a temporary folder as its first argument, and only the script writes to standard output.
+
+Then it audits, removes the customers and its own files, and says how many paid, how many a second, and how long they waited.
+
+With a real core, real money moves. The exit code is 0 only if the audit finds nothing, and a script has succeeded.`
 }
 
-// scriptGrace is the time in which an interrupted tool may print its report.
-const scriptGrace = 15 * time.Second
+const (
+	// scriptGrace is the time in which an interrupted tool may print its report.
+	scriptGrace = 15 * time.Second
+	// keepMax is how long --out keeps the test customers. Their mandates last longer, and so do payments in the journal.
+	keepMax = 12 * time.Hour
+)
 
-// Run runs the script between the enrolment and the audit.
-func (d *Drive) Run() error {
+// AfterApply lets `drive -- SCRIPT` do without a folder. The parser takes the first word for it, wherever that stands.
+func (d *Drive) AfterApply(parsed *kong.Context) error {
+	words := parsed.Args[slices.Index(parsed.Args, "--")+1:]
+	if folderFollows := len(words) < len(parsed.Args) && len(words) > len(d.Script); !folderFollows || d.Dir == "" {
+		return nil
+	}
+	if info, err := os.Stat(d.Dir); err != nil || !info.IsDir() {
+		d.Dir = ""
+		d.Script = words
+	}
+	return nil
+}
+
+func (d *Drive) checkFlags() error {
+	const forms = "write `drive [FOLDER] -- SCRIPT` or `drive [FOLDER] --out DIR`"
 	switch {
-	case len(d.Script) == 0:
-		return exit.Usage("the folder or the script is missing; write `drive FOLDER -- SCRIPT`")
+	case len(d.Script) == 0 && d.Out == "":
+		return exit.Usage("a script or --out is missing; " + forms)
+	case len(d.Script) > 0 && d.Out != "":
+		return exit.Usage("a script gets a temporary folder, so it does not go with --out; " + forms)
+	case d.JSON == "-":
+		return exit.Usage("--json is -, but standard output is the script's; name a file")
 	case d.Customers < 1 || d.Customers > lab.CustomersMax:
 		return exit.Usage("--customers is %d; give 1 to %d", d.Customers, lab.CustomersMax)
 	case d.Payments < 1:
 		return exit.Usage("--payments is %d; give at least 1", d.Payments)
+	case d.Out != "":
+		return nil
 	}
 	if _, err := exec.LookPath(d.Script[0]); err != nil {
-		return exit.Usage("%w; write `drive FOLDER -- SCRIPT`", err)
+		return exit.Usage("%w; "+forms, err)
+	}
+	return nil
+}
+
+// Run runs the script, or waits for Ctrl-C, between the enrolment and the audit.
+func (d *Drive) Run() (err error) {
+	if err := d.checkFlags(); err != nil {
+		return err
 	}
 	// A closed terminal does not stop the script by itself, because that has a process group of its own.
 	ctx, cancel := harness.Interruptible()
 	defer cancel()
+	load := d.runScript
+	if d.Out != "" {
+		out, claimErr := claimOutFolder(d.Out)
+		if claimErr != nil {
+			return claimErr
+		}
+		defer func() { err = errors.Join(err, out.release()) }()
+		load = func(ctx context.Context, s *staging) error {
+			return out.keep(ctx, func(dir string) error { return writeScriptFolder(dir, s) })
+		}
+	}
+	if d.JSON != "" { // is emptied, so that nobody takes an earlier result for this run's
+		if err := os.WriteFile(d.JSON, nil, 0o644); err != nil {
+			return exit.Usage("--json: %w; name a file that you can write", err)
+		}
+	}
 	need := stagingNeed{
 		customers: d.Customers, mandates: d.Customers, paymentsMax: d.Payments,
 		caveat: "The scripts of bench/external keep to this amount. Another script can move more, unless it reads paymentsMax in " + driveName + ".",
 	}
-	return d.stage(ctx, need, func(s *staging) error {
-		scriptErr := d.runScript(ctx, s)
-		report, err := s.audit(context.WithoutCancel(ctx), nil) // a script that failed may have moved money too
-		if err == nil {
-			say("%v", report)
-			if s.ledger() == "" {
-				say(ledgerUnseen)
-			}
-			if !report.OK() {
-				err = errors.New("the audit has findings")
-			}
-		}
-		return errors.Join(scriptErr, err)
+	var result *summary
+	err = d.stage(ctx, need, func(s *staging) (auditErr error) {
+		loadErr := load(ctx, s)
+		result, auditErr = auditLoad(context.WithoutCancel(ctx), s) // a script that failed may have moved money too
+		return errors.Join(loadErr, auditErr)
 	})
+	if result == nil {
+		return err
+	}
+	return errors.Join(err, d.report(result))
+}
+
+// auditLoad returns a summary also if the audit has findings, which are an error.
+func auditLoad(ctx context.Context, s *staging) (*summary, error) {
+	report, payments, err := s.audit(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	say("%v", report)
+	say("Not charged includes what nobody confirmed, which drive has cancelled, and one payment with which drive has found the pages.")
+	if s.ledger() == "" {
+		say(ledgerUnseen)
+	}
+	if !report.OK() {
+		err = errors.New("the audit has findings")
+	}
+	payments = slices.DeleteFunc(payments, func(p ops.Payment) bool { return p.ID == s.probe })
+	return summarise(payments, report.FindingsCount), err
+}
+
+func (d *Drive) report(result *summary) error {
+	if result.Paid > 0 {
+		say("The load ran for %s s, from the first payment created to the last one paid. Each waited from its creation until it was paid.", rounded(result.Seconds))
+	}
+	say("%v", result)
+	if d.JSON == "" {
+		return nil
+	}
+	text, err := json.MarshalIndent(result, "", "  ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(d.JSON, append(text, '\n'), 0o644)
+}
+
+// keep fills the folder, and waits for Ctrl-C, which is the normal end.
+func (o *outFolder) keep(ctx context.Context, write func(dir string) error) error {
+	if err := o.fill(write); err != nil {
+		return err
+	}
+	say("The folder %s is ready. Run your load tool with it in another terminal, as docs/load-testing.md shows.", shown(o.dir))
+	say("Then press Ctrl-C here, to audit and clean up. After %.0f hours that happens by itself.", keepMax.Hours())
+	select {
+	case <-ctx.Done():
+	case <-time.After(keepMax):
+	}
+	say("\nauditing") // after the terminal's ^C
+	return nil
 }
 
 // runScript leaves neither a process of the script nor the secrets that it was given.

@@ -92,10 +92,11 @@ func (r *Rehearse) rehearse(ctx context.Context, s *sale) error {
 		runErr = errors.New("interrupted")
 	}
 	say("auditing")
-	if result.Audit, auditErr = s.audit(context.WithoutCancel(ctx), s.told); auditErr == nil {
+	var payments []ops.Payment
+	if result.Audit, payments, auditErr = s.audit(context.WithoutCancel(ctx), s.told); auditErr == nil {
 		result.Moved = s.sum(int64(result.Audit.Settled))
 	}
-	result.Diagnosis, result.Notes = rehearsal.Diagnose(r.Rate, result.Steps, &policy), s.notes(runErr)
+	result.Diagnosis, result.Notes = rehearsal.Diagnose(r.Rate, result.Steps, &policy), s.notes(runErr, rejectionsOf(payments))
 	if counted := result.Reached * (s.seconds - rehearsal.WarmUp(s.seconds)); counted > 0 && counted < roughBelow {
 		result.Notes = append(result.Notes, fmt.Sprintf("The rate rests on only %d payments, so it is rough. Use a longer --step.", counted))
 	}
@@ -108,7 +109,7 @@ func (r *Rehearse) rehearse(ctx context.Context, s *sale) error {
 }
 
 // notes says what a reader must know to judge the figures.
-func (s *sale) notes(runErr error) []string {
+func (s *sale) notes(runErr error, rejections map[string]int) []string {
 	notes := []string{fmt.Sprintf("The mix: %d %% passwords, %d %% passkeys, %d %% debits. No text message and no webhook was sent.", s.mix[byPassword], s.mix[byPasskey], s.mix[byDebit])}
 	if s.mix[byDebit] < 100 {
 		notes = append(notes, fmt.Sprintf("Each customer fetched what a browser with an empty cache does, %d %% of them on a wide screen.", s.options.WideScreens))
@@ -119,8 +120,8 @@ func (s *sale) notes(runErr error) []string {
 	if runErr != nil {
 		notes = append(notes, fmt.Sprintf("The search for the limit ended early: %v.", runErr))
 	}
-	for _, reason := range slices.Sorted(maps.Keys(s.rejections)) {
-		notes = append(notes, fmt.Sprintf("%d payments were rejected with `%s`.", s.rejections[reason], reason))
+	for _, reason := range slices.Sorted(maps.Keys(rejections)) {
+		notes = append(notes, fmt.Sprintf("%d payments were rejected with `%s`.", rejections[reason], reason))
 	}
 	if s.ledger() == "" {
 		notes = append(notes, ledgerUnseen)

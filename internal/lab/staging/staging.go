@@ -58,9 +58,9 @@ type staging struct {
 	chosen      atomic.Int32 // index of the one that is asked
 	partner     *flow.Partner
 	partnerID   uint32
-	fingerprint string         // of the partner's certificate
-	began       time.Time      // by the journal's clock
-	rejections  map[string]int // that audit has found, by the journal's reason
+	fingerprint string    // of the partner's certificate
+	began       time.Time // by the journal's clock
+	probe       string    // id of the payment that enrolPartner has created
 }
 
 // stagingName is that of the partner, the payee and the customers, and the reason in the audit log.
@@ -74,7 +74,7 @@ func (f *stagingFlags) stage(ctx context.Context, need stagingNeed, use func(*st
 	}
 	if folder, err := os.Open(s.folder()); err == nil {
 		defer folder.Close()
-		if errors.Is(syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK) {
+		if lockedByAnother(folder) {
 			return exit.Usage("another load is running against %s; wait for its end", shown(s.folder()))
 		}
 	}
@@ -98,9 +98,14 @@ func (f *stagingFlags) stage(ctx context.Context, need stagingNeed, use func(*st
 	return use(s)
 }
 
+// lockedByAnother reports whether another run holds the file. If not, this one does, until it closes the file.
+func lockedByAnother(f *os.File) bool {
+	return errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK)
+}
+
 // newStaging reads the flags and files.
 func (f *stagingFlags) newStaging(need stagingNeed) (s *staging, err error) {
-	s = &staging{flags: f, need: need, rejections: map[string]int{}}
+	s = &staging{flags: f, need: need}
 	if s.minor, err = money.Parse(f.Amount, f.Currency); err != nil {
 		return nil, exit.Usage("--amount and --currency: %w", err)
 	}

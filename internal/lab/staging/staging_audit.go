@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"netbank/bench/audit"
@@ -43,14 +42,20 @@ func (s *staging) payments(ctx context.Context, query string) (list []ops.Paymen
 }
 
 // paymentsSince lists those that were created from a moment on, by the journal's clock.
-func (s *staging) paymentsSince(ctx context.Context, from time.Time) (all []ops.Payment, _ error) {
+func (s *staging) paymentsSince(ctx context.Context, from time.Time) ([]ops.Payment, error) {
 	status, err := fetch[ops.Status](ctx, s, "status")
-	for from = from.UTC(); err == nil && from.Before(status.Stamp.Add(listPeriod)); from = from.Add(listPeriod) {
-		var some []ops.Payment
-		some, err = s.payments(ctx, "since="+from.Format(time.RFC3339Nano)+"&until="+from.Add(listPeriod).Format(time.RFC3339Nano))
-		all = append(all, some...)
+	if err != nil {
+		return nil, err
 	}
-	return all, err
+	start := func(period int) string {
+		return from.Add(time.Duration(period) * listPeriod).UTC().Format(time.RFC3339Nano)
+	}
+	periods := make([][]ops.Payment, max(status.Stamp.Sub(from), 0)/listPeriod+2) // a run of hours has thousands
+	err = inParallel(ctx, len(periods), func(i int) (err error) {
+		periods[i], err = s.payments(ctx, "since="+start(i)+"&until="+start(i+1))
+		return err
+	})
+	return slices.Concat(periods...), err
 }
 
 // drain cancels what nobody has confirmed, and waits for the outcome of the rest, for --wait at most.
@@ -73,14 +78,14 @@ func (s *staging) drain(ctx context.Context) error {
 }
 
 // audit compares the run's payments in the journal with what clients were told, with their mandates, with the amount that
-// was announced, and with the ledger if there is one at hand.
-func (s *staging) audit(ctx context.Context, told []audit.Told) (*audit.Report, error) {
+// was announced, and with the ledger if there is one at hand. It also returns those payments.
+func (s *staging) audit(ctx context.Context, told []audit.Told) (*audit.Report, []ops.Payment, error) {
 	if err := s.drain(ctx); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	payments, err := s.paymentsSince(ctx, s.began)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	payments = slices.DeleteFunc(payments, func(p ops.Payment) bool { return p.Mandate != "" && !slices.Contains(s.mandates, p.Mandate) })
 	mandates := make([][]byte, len(s.mandates))
@@ -93,22 +98,20 @@ func (s *staging) audit(ctx context.Context, told []audit.Told) (*audit.Report, 
 		in.References, err = bookings(dir, payments)
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	report, err := audit.Check(in)
 	var moved int64
 	for _, p := range payments {
 		if p.Status == "ACSC" {
 			moved += p.Minor
-		} else if p.State == "rejected" {
-			s.rejections[strings.TrimSpace(p.Reason+" "+p.ResponseCode)]++
 		}
 	}
 	if err == nil && moved > s.need.paymentsMax*s.minor {
 		detail := fmt.Sprintf("%s moved, but %s were announced", money.Show(moved, s.terms.Currency), s.sum(s.need.paymentsMax))
 		report.Findings, report.FindingsCount = append(report.Findings, audit.Finding{Rule: audit.Unconsented, Detail: detail}), report.FindingsCount+1
 	}
-	return report, err
+	return report, payments, err
 }
 
 const ledgerUnseen = "The audit has not seen the core's books. Compare them with `netbank reconcile FILE`."

@@ -105,13 +105,14 @@ func (s *staging) enrolCustomers(ctx context.Context) error {
 	return s.importMandates(ctx, all[:s.need.mandates])
 }
 
-// importMandates gives each customer a mandate that ends tomorrow.
+// importMandates gives each customer a mandate that lasts longer than keepMax in any time zone.
 func (s *staging) importMandates(ctx context.Context, customers []ops.Customer) error {
 	table := bytes.NewBufferString("customer,account,agreement,partner,creditorAccount,creditorName,currency,debitMax,dayLimit,validTo\n")
-	t, tomorrow := s.terms, time.Now().AddDate(0, 0, 1).Format(time.DateOnly)
+	t := s.terms
+	validTo := time.Now().UTC().AddDate(0, 0, 2).Format(time.DateOnly)
 	for _, c := range customers {
 		fmt.Fprintf(table, "%d,%s,rehearsal-%d,%d,%s,%s,%s,%s,%s,%s\n", c.ID, c.Accounts[0].Number, c.ID, s.partnerID,
-			t.Payee, t.PayeeName, t.Currency, t.Amount, money.Format(s.need.paymentsMax*s.minor, t.Currency), tomorrow)
+			t.Payee, t.PayeeName, t.Currency, t.Amount, money.Format(s.need.paymentsMax*s.minor, t.Currency), validTo)
 	}
 	file, err := ops.ReadMandates(table, record.Options{})
 	if err != nil {

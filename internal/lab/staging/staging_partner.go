@@ -133,6 +133,7 @@ func (s *staging) enrolPartner(ctx context.Context) error {
 	if err := cmp.Or(err, linkErr); err != nil {
 		return err
 	}
+	s.probe = created.PaymentID
 	s.bank.Customer.URL = link.Scheme + "://" + link.Host
 	if bank := s.target.initialised; bank != nil && bank.CustomerURL == s.bank.Customer.URL {
 		for _, e := range bank.Entrances {
