@@ -58,7 +58,7 @@ var commandTable = indexByBody(
 	row((*Command).GetUnlock, (*Machine).unlock, Version, needsNothing, ofCustomer),
 	row((*Command).GetBlockCustomer, (*Machine).blockCustomer, VersionBlock, blockNeeds, ofCustomer),
 	row((*Command).GetRecoverCustomer, (*Machine).recoverCustomer, VersionSecurity, recoveryNeeds, ofCustomer),
-	row((*Command).GetRemoveCustomer, (*Machine).removeCustomer, VersionArchive, requestNeeds, ofCustomer),
+	row((*Command).GetRemoveCustomer, (*Machine).removeCustomer, VersionArchive, removeCustomerNeeds, ofCustomer),
 	row((*Command).GetReadmitCustomer, (*Machine).readmitCustomer, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetFactorPassed, (*Machine).factorPassed, Version, factorPassedNeeds, ofCustomer),
 	row((*Command).GetChangePassword, (*Machine).changePassword, Version, needsNothing, ofCustomer),

@@ -14,6 +14,18 @@ const (
 	VerbReadmit        = "readmit-customer"
 )
 
+// A test customer of `netbank-lab rehearse` and `drive` has two marks: an id in this range, and a user name with this prefix.
+const (
+	RehearsalCustomerMin    = 8_000_000_000_000_000
+	RehearsalCustomerMax    = 9_000_000_000_000_000 // exclusive
+	RehearsalUsernamePrefix = "netbank-rehearsal-"
+)
+
+// cleanUpDetail ends the detail of the audit event that stands for a whole clean-up. It is in snapshots: never change it.
+const cleanUpDetail = ", and the test customers removed right after it"
+
+func isRehearsalID(id uint64) bool { return id >= RehearsalCustomerMin && id < RehearsalCustomerMax }
+
 func appendRemovedKey(to []byte, id CustomerID) []byte {
 	return binary.BigEndian.AppendUint64(append(to, keyRemoved), uint64(id))
 }
@@ -69,6 +81,25 @@ func (m *Machine) removeCustomer(c *command.RemoveCustomer, out *Result) {
 	m.tierCounts.replace(&old, &Customer{ID: id})
 	m.putRecord(&Customer{ID: id}) // every id in the access table has a record
 	m.set(appendRemovedKey(nil, id), nil)
+	m.auditRemoval(act, &old)
+}
+
+// auditRemoval records test customers whom one operator removes in a row as one audit event, because a rehearsal has enough
+// of them to push all others out. The feed of events still has each. What a second operator has approved stands alone.
+func (m *Machine) auditRemoval(act Act, removed *Customer) {
+	isTest := isRehearsalID(uint64(removed.ID)) && strings.HasPrefix(removed.Username, RehearsalUsernamePrefix)
+	if m.version < VersionRevisions || !isTest || act.Approver != "" {
+		m.audit(act)
+		return
+	}
+	for _, last := range m.Acts(1) {
+		isCleanUp := last.Verb == VerbRemoveCustomer && strings.HasSuffix(last.Detail, cleanUpDetail)
+		if isCleanUp && last.Operator == act.Operator && last.Reason == act.Reason {
+			m.emitAct(&act)
+			return
+		}
+	}
+	act.Detail += cleanUpDetail
 	m.audit(act)
 }
 

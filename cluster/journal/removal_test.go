@@ -2,7 +2,9 @@ package journal
 
 import (
 	"bytes"
+	"fmt"
 	"io"
+	"slices"
 	"testing"
 
 	"netbank/cluster/journal/command"
@@ -106,5 +108,91 @@ func TestRemoval_WaitsForTheSecondOperatorAndDropsARecovery(t *testing.T) {
 	}
 	if b.must(Done, approving(2, "bob")); !b.m.Removed(1) || len(b.m.Requests(b.now)) > 0 {
 		t.Errorf("removed: %v, with the requests %+v", b.m.Removed(1), b.m.Requests(b.now))
+	}
+}
+
+func rehearsalCustomer(n uint64) *command.PutCustomer {
+	put := customer(3, fmt.Sprint(RehearsalUsernamePrefix, n))
+	put.Id = RehearsalCustomerMin + n
+	return put
+}
+
+func TestRemoval_ACleanUpIsOneAuditEvent_AndHidesNobodyElse(t *testing.T) {
+	b := newMandateBank(t, DefaultLimits())
+	f := func(put *command.PutCustomer, operator, reason string, wantEntry bool) {
+		t.Helper()
+		b.must(Done, put)
+		before := b.m.lastAct()
+		b.must(Done, &command.RemoveCustomer{Customer: put.Id, Reason: reason, Operator: operator})
+		if entry := b.m.lastAct() != before; entry != wantEntry {
+			t.Errorf("%s has an audit event: %v", put.Username, entry)
+		}
+		inFeed := slices.ContainsFunc(b.lastEvents(), func(e Event) bool {
+			return e.Verb == VerbRemoveCustomer && e.Customer == CustomerID(put.Id) && e.Operator == operator && (e.Number != 0) == wantEntry
+		})
+		if !inFeed {
+			t.Errorf("%s: the feed has %+v", put.Username, b.lastEvents())
+		}
+	}
+	f(rehearsalCustomer(1), "ann", "test", true)
+	f(rehearsalCustomer(2), "ann", "test", false)
+	b.m, b.store = restored(t, b.m, b.store, DefaultLimits())
+	f(rehearsalCustomer(3), "ann", "test", false)
+	f(rehearsalCustomer(4), "bob", "test", true)
+	f(rehearsalCustomer(5), "bob", "other", true)
+
+	f(customer(7, RehearsalUsernamePrefix+"7"), "bob", "other", true)
+	f(rehearsalCustomer(8), "bob", "other", true) // does not hide behind a real customer's entry
+	inRange := rehearsalCustomer(9)
+	inRange.Username = "carol"
+	f(inRange, "bob", "other", true)
+	f(rehearsalCustomer(10), "bob", "other", true)
+	f(rehearsalCustomer(RehearsalCustomerMax-RehearsalCustomerMin), "bob", "other", true)
+}
+
+func TestRemoval_OfTestCustomersNeedsTheSecondOperatorToo(t *testing.T) {
+	b := newGuardedBank(t)
+	for n := range uint64(2) {
+		put := rehearsalCustomer(n)
+		b.must(Done, put)
+		b.must(Done, leaving(put.Id))
+		if b.m.Removed(CustomerID(put.Id)) {
+			t.Fatal("one operator has removed a test customer")
+		}
+		b.must(Done, approving(b.m.Requests(b.now)[0].Number, "bob"))
+		want := fmt.Sprintf("customer %d, revoked-mandates 0", put.Id)
+		if !slices.ContainsFunc(b.m.Acts(2), func(a Act) bool { return a.Verb == VerbRemoveCustomer && a.Approver == "bob" && a.Detail == want }) {
+			t.Errorf("the audit log ends with %+v", b.m.Acts(2))
+		}
+	}
+}
+
+func TestRemoval_AnOlderBatchRecordsEachTestCustomer(t *testing.T) {
+	b := newMandateBank(t, DefaultLimits())
+	for n := range uint64(2) {
+		put := rehearsalCustomer(n)
+		b.must(Done, put)
+		b.inBatchOf(VersionLanes, leaving(put.Id))
+		if got, want := b.m.Acts(1)[0].Detail, fmt.Sprintf("customer %d, revoked-mandates 0", put.Id); got != want {
+			t.Errorf("%q; want %q", got, want)
+		}
+	}
+}
+
+// As with TestRecordedJournalsReplay: if this fails, do not record again.
+func TestRecordedJournalWithACleanUp(t *testing.T) {
+	const fixture = "testdata/journal-v28-clean-up"
+	if *record {
+		recordOn(t, "testdata/journal-v28-unlock-and-day", fixture, func(_ *bank, apply func(body any)) {
+			for n := range uint64(3) {
+				apply(rehearsalCustomer(n))
+				apply(leaving(RehearsalCustomerMin + n))
+			}
+		})
+	}
+	m := replayed(t, fixture)
+	const want = "customer 8000000000000000, revoked-mandates 0, and the test customers removed right after it"
+	if got := m.Acts(1)[0].Detail; got != want || !m.Removed(RehearsalCustomerMin+2) {
+		t.Errorf("the recorded clean-up is %q", got)
 	}
 }

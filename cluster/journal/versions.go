@@ -36,7 +36,7 @@ const (
 	VersionSafeguards = 25 // approvals of imports hold per record; lost payments count as in doubt
 	VersionResend     = 26 // a one-time code is sent again; one that was right does not count against CodesPerHour
 	VersionLanes      = 27 // the fair line with its lanes and reserves; the longest wait
-	VersionRevisions  = 28 // an approval covers one change; new records can wait; a lock-out voids clicks; limits go by the statements' day
+	VersionRevisions  = 28 // an approval covers one change; new records can wait; a lock-out voids clicks; limits go by the statements' day; a clean-up is one act
 	VersionNewest     = VersionRevisions
 )
 
@@ -370,6 +370,13 @@ func approvalNeeds[B proto.Message](B) versions { return effectiveFrom(VersionSe
 
 // requestNeeds is for the commands that may become a request.
 func requestNeeds[B proto.Message](B) versions { return effectiveFrom(VersionDecisions) }
+
+func removeCustomerNeeds(c *command.RemoveCustomer) versions {
+	if isRehearsalID(c.GetCustomer()) {
+		return effectiveFrom(VersionRevisions)
+	}
+	return requestNeeds(c)
+}
 
 func removeOperatorNeeds(*command.RemoveOperator) versions { return effectiveFrom(VersionRevisions) }
 

@@ -14,24 +14,18 @@ import (
 	"time"
 
 	"netbank/bench/demo"
+	"netbank/cluster/journal"
 	"netbank/frontend/money"
 	"netbank/frontend/ops"
 	"netbank/frontend/record"
 	"netbank/session"
 )
 
-// A test customer has two marks: the user name, and an id in this range. Each run draws new ids, because those of removed
-// customers cannot be used again.
-const (
-	stagingIDMin = 8_000_000_000_000_000
-	stagingIDMax = 9_000_000_000_000_000
-)
-
 // customerBatch is how many test customers are added or removed together. Batches are added from the first and removed from
 // the last, so wherever a run is killed, no customer is left behind an empty batch.
 const customerBatch = 250
 
-func stagingUsername(i int) string { return "netbank-rehearsal-" + strconv.Itoa(i+1) }
+func stagingUsername(i int) string { return journal.RehearsalUsernamePrefix + strconv.Itoa(i+1) }
 
 // findCustomers returns the numbers of the test customers in the bank, in ascending order.
 func (s *staging) findCustomers(ctx context.Context) (found []int, _ error) {
@@ -39,7 +33,7 @@ func (s *staging) findCustomers(ctx context.Context) (found []int, _ error) {
 		var marked [customerBatch]bool
 		err := inParallel(ctx, customerBatch, func(i int) error {
 			c, err := fetch[ops.CustomerState](ctx, s, "customers/"+stagingUsername(first+i))
-			marked[i] = c.Customer >= stagingIDMin && c.Customer < stagingIDMax
+			marked[i] = c.Customer >= journal.RehearsalCustomerMin && c.Customer < journal.RehearsalCustomerMax
 			return unlessMissing(err)
 		})
 		if err != nil || !slices.Contains(marked[:], true) {
@@ -79,7 +73,9 @@ func (s *staging) removeCustomers(ctx context.Context) (int, error) {
 
 // enrolCustomers gives them no telephone number, so that the bank sends no message.
 func (s *staging) enrolCustomers(ctx context.Context) error {
-	password, firstID := rand.Text(), stagingIDMin+mathrand.Uint64N(stagingIDMax-stagingIDMin-uint64(s.need.customers))
+	// Each run draws new ids, because those of removed customers cannot be used again.
+	firstID := journal.RehearsalCustomerMin + mathrand.Uint64N(journal.RehearsalCustomerMax-journal.RehearsalCustomerMin-uint64(s.need.customers))
+	password := rand.Text()
 	hash, err := session.HashPassword(password, session.Standard) // once: each sign-in still costs a whole check
 	if err != nil {
 		return err
