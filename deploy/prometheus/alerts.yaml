@@ -59,13 +59,16 @@ groups:
           summary: 'Only {{ $value | humanizePercentage }} of the payments that depend on the bank are settled'
           action: netbank status says why. The dashboard shows which channels and partners are affected
       # The verdict notices a sudden end. The comparison with yesterday notices a morning on which traffic does not begin.
-      # The time of a rehearsal, whose partner is 999999998, says nothing about the next day.
+      # The time of a rehearsal, whose partner is 999999998, says nothing about the next day. The first one begins that partner's series,
+      # which shows no increase if the load was over by then.
       - alert: NetbankNoTraffic
         expr: >-
           max by (job, bank) (netbank_verdict_finding{cause="traffic-stopped"}) == 1
           or (max by (job, bank) (sum by (job, bank, instance) (increase(netbank_payments_accepted_total[15m]) + increase(netbank_payments_turned_away_total[15m]))) == 0
           and max by (job, bank) (sum by (job, bank, instance) (increase(netbank_payments_accepted_total[15m] offset 1d))) >= 150
-          unless on (job, bank) increase(netbank_partner_payments_accepted_total{partner="999999998"}[15m] offset 1d) > 0)
+          unless on (job, bank) increase(netbank_partner_payments_accepted_total{partner="999999998"}[15m] offset 1d) > 0
+          unless on (job, bank) (netbank_partner_payments_accepted_total{partner="999999998"} offset 1d
+          unless netbank_partner_payments_accepted_total{partner="999999998"} offset 1d15m))
         for: 30s
         labels: {severity: page}
         annotations:

@@ -36,6 +36,23 @@ tests:
               summary: No payments arrive, although some are expected
               action: Check the balancer, then DNS, the firewall and the certificates, and ask the partners
 
+  - name: nor is a first rehearsal that was over before its partner's series began
+    interval: 5m
+    input_series:
+      # All of it between two scrapes, then real payments for an hour, then nothing.
+      - {series: 'netbank_payments_accepted_total{instance="a"}', values: 0x10 600 600+100x12 1800x290}
+      - {series: 'netbank_partner_payments_accepted_total{instance="a",partner="999999998"}', values: _x11 600x304}
+      - {series: 'netbank_payments_turned_away_total{instance="a"}', values: 0x315}
+    alert_rule_test:
+      - {alertname: NetbankNoTraffic, eval_time: 25h30m}
+      - alertname: NetbankNoTraffic
+        eval_time: 26h
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: No payments arrive, although some are expected
+              action: Check the balancer, then DNS, the firewall and the certificates, and ask the partners
+
   - name: the newest backup that any coordinator knows of counts
     interval: 5m
     input_series:
