@@ -66,6 +66,9 @@ func TestCertificatesLetTheShopInAndNobodyElse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if err := os.Remove(filepath.Join(dir, rehearsalKey)); err != nil { // as in a demo of 0.5.0
+		t.Fatal(err)
+	}
 	if err := makePKI(dir); err != nil {
 		t.Fatal(err)
 	}

@@ -25,6 +25,8 @@ const (
 	programKey     = "partner-key.pem"
 	hospitalCert   = "hospital.pem"
 	hospitalKey    = "hospital-key.pem"
+	rehearsalCert  = "rehearsal.pem"
+	rehearsalKey   = "rehearsal-key.pem"
 )
 
 // With --core postgres, the directory corePKIDir has caFile, the server's files and these.
@@ -47,6 +49,11 @@ func AsHospital(p demo.Partner) demo.Partner {
 	return p
 }
 
+// RehearsalFiles are the PEM files of a demo's certificate that none of its partners has. A demo of 0.5.0 or earlier lacks them.
+func RehearsalFiles(d *demo.Demo) (cert, key string) {
+	return d.Path("pki/" + rehearsalCert), d.Path("pki/" + rehearsalKey)
+}
+
 // demoYears is how long the demo's certificates are valid.
 const demoYears = 5
 
@@ -56,9 +63,15 @@ type leaf struct {
 	hosts           []string // none: it is a client's
 }
 
-// makePKI creates the certificates of the partner API, and one for each demo partner: the shop, your own programs, and any more.
+// makePKI creates the certificates of the partner API, one for rehearsals, and one for each demo partner: the shop, your own
+// programs, and any more.
 func makePKI(dir string, more ...leaf) error {
-	leaves := []leaf{serverLeaf(), {"demo shop", shopCertFile, shopKeyFile, nil}, {"demo partner", programCert, programKey, nil}}
+	leaves := []leaf{
+		serverLeaf(),
+		{"netbank rehearsal", rehearsalCert, rehearsalKey, nil}, // not last, or a demo that lacks it would get new certificates
+		{"demo shop", shopCertFile, shopKeyFile, nil},
+		{"demo partner", programCert, programKey, nil},
+	}
 	return makeAuthority(dir, "netbank demo authority", append(leaves, more...)...)
 }
 

@@ -174,7 +174,8 @@ func (s *staging) ask(ctx context.Context) error {
 	say("This enrols %s test customers at %s, and makes up to %s payments of %s.\nUp to %s move from the test accounts (%d) to account %s, and are not paid back.",
 		money.Grouped(int64(s.need.customers)), s.operators[0].URL, money.Grouped(s.need.paymentsMax), s.sum(1), s.sum(s.need.paymentsMax), len(s.accounts), s.terms.Payee)
 	if s.partnerID != stagingPartnerID {
-		say("The bank takes the load of partner %d for real traffic, and may raise an alarm when it stops. A --partner-cert that no partner has avoids that.", s.partnerID)
+		say("The bank takes the load of partner %d for real traffic, and may raise an alarm when it stops. "+
+			"A --partner-cert that no partner has avoids that, and so does a new demo bank.", s.partnerID)
 	}
 	if s.need.caveat != "" {
 		say("%s", s.need.caveat)

@@ -17,6 +17,7 @@ import (
 	"netbank/cluster/monitor"
 	"netbank/frontend/ops"
 	"netbank/internal/exit"
+	"netbank/internal/lab"
 	"netbank/internal/pki"
 )
 
@@ -64,6 +65,13 @@ func (s *staging) describeBank() (err error) {
 		return text
 	}
 	given := s.target.partner
+	if d := s.target.demo; d != nil && s.flags.PartnerCert == "" { // the end of the demo partner's traffic would raise an alarm
+		cert, key := lab.RehearsalFiles(d)
+		if _, err := os.Stat(key); err == nil {
+			given.Cert = cert
+			given.Key = key
+		}
+	}
 	authority, pair := string(read(given.CA)), pki.Pair{Cert: read(given.Cert), Key: read(given.Key)}
 	if s.flags.CustomerCA != "" {
 		authority += "\n" + string(read(s.flags.CustomerCA))
