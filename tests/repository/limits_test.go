@@ -66,19 +66,20 @@ var limitSources = map[string]string{
 	"open connections":       "frontend/edge Limits.Connections",
 	"requests in progress":   "frontend/edge Limits.RequestsInFlight",
 
-	"a session in the console":                   "frontend/ops SessionLifetime",
-	"the link of `netbank console`":              "internal/loopback LinkLifetime",
-	"browsers with live updates, at one node":    "frontend/ops StreamsMax",
-	"length of `--reason`":                       "frontend/ops ReasonRunesMax",
-	"changes that wait for a second operator":    "cluster/journal RequestsMax Limits.WishPending",
-	"blocks of a customer, locks of a partner":   "cluster/journal BlocksMax",
-	"entries of `netbank audit`":                 "cluster/journal Limits.Acts",
-	"entries of `netbank disagreements`":         "cluster/journal Limits.Contradictions",
-	"search for repeats of lost bookings":        "frontend/ops repeatsSearchedMax repeatsNamedMax",
-	"stored contingency plans":                   "cluster/journal PlansMax",
-	"a join token":                               "frontend/ops TokenUsesMax TokenLifetimeMax",
-	"readers of the feed of events, at one node": "frontend/ops EventReadersMax",
-	"partners with metrics of their own":         "cluster MeteredPartnersMax",
+	"a session in the console":                    "frontend/ops SessionLifetime",
+	"the link of `netbank console`":               "internal/loopback LinkLifetime",
+	"browsers with live updates, at one node":     "frontend/ops StreamsMax",
+	"length of `--reason`":                        "frontend/ops ReasonRunesMax",
+	"changes that wait for a second operator":     "cluster/journal RequestsMax Limits.WishPending",
+	"blocks of a customer, locks of a partner":    "cluster/journal BlocksMax",
+	"entries of `netbank audit`":                  "cluster/journal Limits.Acts",
+	"entries of `netbank disagreements`":          "cluster/journal Limits.Contradictions",
+	"search for repeats of lost bookings":         "frontend/ops repeatsSearchedMax repeatsNamedMax",
+	"stored contingency plans":                    "cluster/journal PlansMax",
+	"a join token":                                "frontend/ops TokenUsesMax TokenLifetimeMax",
+	"readers of the feed of events, at one node":  "frontend/ops EventReadersMax",
+	"partners with metrics of their own":          "cluster MeteredPartnersMax",
+	"test customers of `netbank-lab drive --out`": "internal/lab/staging keepMax",
 
 	"one file":                          "frontend/record FileBytesMax RecordsMax",
 	"one row or record":                 "frontend/record RowBytesMax",
@@ -174,7 +175,7 @@ type codeValues struct {
 
 func newCodeValues(t *testing.T) *codeValues {
 	t.Helper()
-	cmd := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}}\t{{.Export}}", "./internal/commands", "./frontend/...")
+	cmd := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}}\t{{.Export}}", "./internal/commands", "./internal/lab/staging", "./frontend/...")
 	cmd.Dir = root
 	var failure bytes.Buffer
 	cmd.Stderr = &failure

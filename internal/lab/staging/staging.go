@@ -175,7 +175,7 @@ func (s *staging) ask(ctx context.Context) error {
 		money.Grouped(int64(s.need.customers)), s.operators[0].URL, money.Grouped(s.need.paymentsMax), s.sum(1), s.sum(s.need.paymentsMax), len(s.accounts), s.terms.Payee)
 	if s.partnerID != stagingPartnerID {
 		say("The bank takes the load of partner %d for real traffic, and may raise an alarm when it stops. "+
-			"A --partner-cert that no partner has avoids that, and so does a new demo bank.", s.partnerID)
+			"A --partner-cert that no partner has avoids that; a new demo bank brings its own.", s.partnerID)
 	}
 	if s.need.caveat != "" {
 		say("%s", s.need.caveat)
