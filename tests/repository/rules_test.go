@@ -180,7 +180,7 @@ func TestTheProductLinksNoDemoBenchOrSimulatedPart(t *testing.T) {
 		for _, d := range p.Deps {
 			for _, part := range []string{
 				"netbank/bench", "netbank/core-adapter/simulated", "netbank/core-adapter/postgres", "netbank/core-adapter/internal/labcore",
-				"netbank/cmd/netbank-lab", "netbank/internal/lab", "netbank/internal/banktest",
+				"netbank/cmd/netbank-lab", "netbank/internal/lab", "netbank/internal/banktest", "software.sslmate.com/src/go-pkcs12",
 			} {
 				if d == part || strings.HasPrefix(d, part+"/") {
 					t.Errorf("cmd/netbank links %s, which belongs to netbank-lab only", d)
