@@ -108,7 +108,7 @@ test-extra: go-version
 	$(call stage,generated purego)
 	$(call stage,installation)
 
-test-long: ## test-all with upgrades from all releases, every benchmark, every seed and scenario of the simulator, four times as many random histories, and a new seed
+test-long: ## test-all with upgrades from all releases, every benchmark, JMeter, wrk and vegeta, every seed and scenario of the simulator, four times as many random histories, and a new seed
 	@seed=$$((RANDOM + 1)); echo "TEST_SEED=$$seed"; \
 	$(MAKE) --no-print-directory test-all UPGRADE_FROM='$(RELEASES)' SWEEP= RAPID_CHECKS=400 RAPID_SEED=$$seed NETBANK_SEED=$$seed
 
@@ -122,7 +122,7 @@ bin/netbank_0.4.0.deb: | build
 	GO=$(GO) "$$source/deploy/package/dist" $$($(GO) env GOARCH); mv "$$source"/dist/*.deb $@
 
 needs: ## install what `make test-all` needs besides Go
-	.ci/needs
+	GO=$(GO) .ci/needs $(if $(SWEEP),,--long)
 
 check: format lint ## check the formatting, and run go vet and staticcheck
 
