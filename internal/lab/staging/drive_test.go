@@ -35,10 +35,11 @@ func TestDrive_InterruptLeavesNoToolAndNoSecret(t *testing.T) {
 	}
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
+	files := partnerFiles(t)
 	ended := make(chan error, 1)
 	go func() {
 		d := Drive{Script: []string{"testdata/stubborn-tool.sh", pipe}}
-		ended <- d.runScript(ctx, &staging{bank: &demo.Demo{Files: map[string]string{programKey: "secret"}}})
+		ended <- d.runScript(ctx, &staging{bank: &demo.Demo{Files: files}})
 	}()
 	tool, err := os.Open(pipe)
 	if err != nil {
@@ -49,7 +50,7 @@ func TestDrive_InterruptLeavesNoToolAndNoSecret(t *testing.T) {
 	if _, err := fmt.Fscanf(tool, "%q\n", &folder); err != nil {
 		t.Fatal(err)
 	}
-	if key, err := os.ReadFile(filepath.Join(folder, programKey)); string(key) != "secret" {
+	if key, err := os.ReadFile(filepath.Join(folder, programKey)); string(key) != files[programKey] {
 		t.Errorf("the script got the key %q: %v", key, err)
 	}
 	interrupt()
