@@ -14,7 +14,12 @@ import (
 	"netbank/tests/programs"
 )
 
-func TestMain(m *testing.M) { os.Exit(programs.Test(m)) }
+func TestMain(m *testing.M) {
+	if cache, err := os.UserCacheDir(); err == nil { // where .ci/needs-load-tools installs
+		_ = os.Setenv("PATH", filepath.Join(cache, "netbank", "bin")+":"+os.Getenv("PATH"))
+	}
+	os.Exit(programs.Test(m))
+}
 
 // The bank's URL has another port than its node, so a tool finds the pages only through the entrance.
 func TestScriptsDriveABankMadeByInitOverHTTPS(t *testing.T) {

@@ -116,18 +116,9 @@ func decode(t *testing.T, text []byte, into any) {
 	}
 }
 
-// Each script runs for about a second if its tool is installed. CI installs none of these tools, so it tests only those
-// that its machine happens to have.
+// Each script runs for about a second.
 func TestScriptsDriveABank(t *testing.T) {
 	needs(t, "bash", "jq", "curl")
-	some := false
-	for _, tool := range []string{"wrk", "vegeta", "k6"} {
-		_, err := exec.LookPath(tool)
-		some = some || err == nil
-	}
-	if !some {
-		t.Skip("none of wrk, vegeta and k6 is installed here; bench/README.md says how to get them")
-	}
 	data := bank(t)
 	t.Run("wrk", func(t *testing.T) {
 		needs(t, "wrk")
@@ -246,11 +237,20 @@ func TestTargetsAreValidAndDifferentCreates(t *testing.T) {
 	}
 }
 
+// needs fails the test if a program is missing. Only k6 is optional, and in short runs wrk and vegeta.
 func needs(t *testing.T, programs ...string) {
 	t.Helper()
 	for _, p := range programs {
-		if _, err := exec.LookPath(p); err != nil {
-			t.Skipf("%s is not installed here; bench/README.md says what its scripts need, and the build machines have none of it", p)
+		_, err := exec.LookPath(p)
+		onlyInLongRuns := p == "wrk" || p == "vegeta"
+		switch {
+		case err == nil:
+		case p == "k6":
+			t.Skip("k6 is not installed; bench/README.md says how to get it")
+		case onlyInLongRuns && testing.Short():
+			t.Skipf("%s is not installed; `make test-long` installs and runs it", p)
+		default:
+			t.Fatalf("%s is not installed; run `make needs`, or for JMeter, vegeta and wrk `make needs SWEEP=`", p)
 		}
 	}
 }

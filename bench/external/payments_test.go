@@ -1,0 +1,216 @@
+//go:build benchmarks
+
+package external
+
+import (
+	"context"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"netbank/bench/ports"
+	"netbank/frontend/ops"
+	"netbank/internal/lab/harness"
+	"netbank/tests/programs"
+)
+
+// hangLimit ends a wait that would otherwise never end.
+const hangLimit = 5 * time.Minute
+
+// toolReport is what a tool's own report says.
+type toolReport struct {
+	samples, failed int
+	failures        map[string]int // by step and why
+}
+
+// loadTool makes payments of a kind until the folder's paymentsMax is reached.
+type loadTool func(t *testing.T, folder, kind string, users int) toolReport
+
+func TestLocustCountsWhatTheAuditCounts(t *testing.T) {
+	needs(t, "bash", "locust")
+	countsWhatTheAuditCounts(t, locust)
+}
+
+func TestJMeterCountsWhatTheAuditCounts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("`make test-long` installs and runs JMeter")
+	}
+	needs(t, "bash", "jmeter")
+	countsWhatTheAuditCounts(t, jmeter)
+}
+
+func countsWhatTheAuditCounts(t *testing.T, tool loadTool) {
+	bank := bankBehindHAProxy(t)
+	type load struct {
+		kind            string
+		users, payments int
+		spoil           func(t *testing.T, folder string) // nil: the folder stays as it is
+		failures        map[string]int
+	}
+	f := func(t *testing.T, l load) {
+		t.Helper()
+		folder, audit := driveOut(t, bank, l.payments)
+		if l.spoil != nil {
+			l.spoil(t, folder)
+		}
+		said := tool(t, folder, l.kind, l.users)
+		audited := audit()
+		t.Logf("the tool: %+v; the audit: %+v", said, audited)
+		if said.samples != audited.Payments || said.samples-said.failed != audited.Paid || audited.Findings != 0 {
+			t.Error("the tool's count is not the audit's")
+		}
+		if said.samples != l.payments || !maps.Equal(said.failures, l.failures) {
+			t.Errorf("wanted %d payments, with the failures %v", l.payments, l.failures)
+		}
+	}
+	t.Run("debits", func(t *testing.T) {
+		f(t, load{kind: "Debit", users: 3, payments: 20})
+	})
+	t.Run("rejected debits", func(t *testing.T) {
+		aboveTheMandates := func(t *testing.T, folder string) {
+			call(t, `cd "$1" && sed -i -E 's/(amount":"|amount=)0.01/\10.02/' drive.json drive.properties`, folder)
+		}
+		f(t, load{kind: "Debit", users: 2, payments: 4, spoil: aboveTheMandates, failures: map[string]int{"rejected; why=single-limit": 4}})
+	})
+	t.Run("payments through the line", func(t *testing.T) {
+		// The waiting room lets in a first burst of about ten, and then one a second.
+		operate(t, bank, "policy set --core-capacity 1 --reason test --yes")
+		defer operate(t, bank, "policy set --core-capacity 0 --reason test --yes")
+		f(t, load{kind: "Payment", users: 20, payments: 22})
+		var status ops.Status
+		decode(t, operate(t, bank, "status --json"), &status)
+		waits := status.Line.Waits
+		waited := waits.Inside + waits.Earlier + waits.Later + waits.Untold
+		t.Logf("%d customers waited in line", waited)
+		if waited == 0 {
+			t.Error("the line stayed open")
+		}
+	})
+	t.Run("stale passwords", func(t *testing.T) {
+		threeStale := func(t *testing.T, folder string) { call(t, `sed -i '2,4s/,/,stale/' "$1/customers.csv"`, folder) }
+		f(t, load{kind: "Payment", users: 1, payments: 5, spoil: threeStale, failures: map[string]int{"sign-in; why=wrong": 3}})
+	})
+}
+
+// bankBehindHAProxy returns the folder of a running bank. HAProxy does not listen at the address of the URL's name, so a tool
+// finds the bank only through the entrance.
+func bankBehindHAProxy(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "netbank") // t.TempDir is too long for HAProxy's socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	first := ports.ForTest(t, 7).First
+	call(t, fmt.Sprintf(`cd "$2" && "$1" init --first-port %d --balancer 127.0.0.2 --customer-url https://localhost:%d`, first, first+5), programs.Bank, dir)
+	folder := filepath.Join(dir, "bank")
+	bank := programs.Start(t, harness.Command{Program: programs.Lab, Args: []string{"up", folder}})
+	t.Cleanup(func() { bank.Stop(harness.StopLimit) })
+	awaitOutput(t, bank, "The bank is running")
+	return folder
+}
+
+func operate(t *testing.T, bank, command string) []byte {
+	t.Helper()
+	return call(t, `. "$2/operator/env" && "$1" `+command, programs.Bank, bank)
+}
+
+func awaitOutput(t *testing.T, p *harness.Process, text string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), hangLimit)
+	defer cancel()
+	if err := harness.Poll(ctx, func() (bool, error) { return strings.Contains(read(t, p.Log), text), p.Err() }); err != nil {
+		t.Fatalf("waiting for %q: %v", text, err)
+	}
+}
+
+type audited struct{ Payments, Paid, Findings int }
+
+// driveOut enrols one customer for each payment, and returns a copy of the folder, as a tester would have on another machine.
+// audit presses Ctrl-C.
+func driveOut(t *testing.T, bank string, payments int) (folder string, audit func() audited) {
+	t.Helper()
+	dir, count := t.TempDir(), strconv.Itoa(payments)
+	out, result := filepath.Join(dir, "load"), filepath.Join(dir, "result.json")
+	args := []string{"drive", bank, "--yes", "--customers", count, "--payments", count, "--out", out, "--json", result}
+	drive := programs.Start(t, harness.Command{Program: programs.Lab, Args: args})
+	awaitOutput(t, drive, "Ctrl-C")
+	folder = filepath.Join(dir, "压测 copy")
+	if err := os.CopyFS(folder, os.DirFS(out)); err != nil {
+		t.Fatal(err)
+	}
+	return folder, func() (a audited) {
+		drive.Signal(syscall.SIGINT)
+		if ended := drive.Wait(); !ended.Success() {
+			t.Fatalf("drive ended with %v", ended)
+		}
+		decode(t, []byte(read(t, result)), &a)
+		return a
+	}
+}
+
+// runTool returns the output of a script. Whether a tool exits with 1 after failed samples is its own affair.
+func runTool(t *testing.T, script string, args ...string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), hangLimit)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, script, args...)
+	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8") // Java opens no Chinese path otherwise
+	out, err := cmd.CombinedOutput()
+	if exited, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || exited.ExitCode() != 1) {
+		t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+	return string(out)
+}
+
+// totals reads the numbers of all samples and of the failed ones, which are an expression's groups, from its last match.
+func totals(t *testing.T, out, expression string) toolReport {
+	t.Helper()
+	all := regexp.MustCompile(expression).FindAllStringSubmatch(out, -1)
+	if len(all) == 0 {
+		t.Fatalf("the tool has printed no totals:\n%s", out)
+	}
+	report := toolReport{failures: map[string]int{}}
+	report.samples, _ = strconv.Atoi(all[len(all)-1][1])
+	report.failed, _ = strconv.Atoi(all[len(all)-1][2])
+	return report
+}
+
+func locust(t *testing.T, folder, kind string, users int) toolReport {
+	t.Helper()
+	out := runTool(t, "./locust.sh", folder, "--headless", "--only-summary", "--users", strconv.Itoa(users), "--spawn-rate", "100", kind)
+	report := totals(t, out, `Aggregated +(\d+) +(\d+)\(`)
+	for _, m := range regexp.MustCompile(`(?m)^(\d+) +PAY \w+: (.*?) *$`).FindAllStringSubmatch(out, -1) {
+		failure := strings.TrimSuffix(strings.TrimPrefix(m[2], "Unpaid('"), "')")
+		report.failures[failure], _ = strconv.Atoi(m[1])
+	}
+	return report
+}
+
+func jmeter(t *testing.T, folder, kind string, users int) toolReport {
+	t.Helper()
+	samples := filepath.Join(folder, "samples.csv")
+	out := runTool(t, "./jmeter.sh", folder, "-Jkind="+kind, "-Jusers="+strconv.Itoa(users), "-Jseconds=3600",
+		"-Jjmeterengine.nongui.port=0", "-l", samples, "-j", filepath.Join(folder, "jmeter.log"))
+	report := totals(t, out, `summary = +(\d+) in .* Err: +(\d+)`)
+	rows, err := csv.NewReader(strings.NewReader(read(t, samples))).ReadAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range rows {
+		if message, success := row[4], row[7]; success == "false" {
+			report.failures[message]++
+		}
+	}
+	return report
+}
