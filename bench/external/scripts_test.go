@@ -55,13 +55,13 @@ func document(t *testing.T) *openapi3.T {
 func TestDocumentListsExactlyTheScripts(t *testing.T) {
 	_, text, _ := strings.Cut(read(t, page), "\n## Other load generators\n")
 	text, _, _ = strings.Cut(text, "\n## ")
-	named := found(t, page, text, `\b([a-z0-9]+(?:[-_][a-z0-9]+)*\.(?:sh|js|lua|go))\b`)
+	named := found(t, page, text, `\b([a-z0-9]+(?:[-_][a-z0-9]+)*\.(?:sh|js|lua|go|py|jmx))\b`)
 	for _, name := range named {
 		if _, err := os.Stat(name); err != nil {
 			t.Errorf("%s names %s: %v", page, name, err)
 		}
 	}
-	for _, pattern := range []string{"*.sh", "*.js", "*.lua"} {
+	for _, pattern := range []string{"*.sh", "*.js", "*.lua", "*.py", "*.jmx"} {
 		there, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)
