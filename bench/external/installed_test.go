@@ -15,8 +15,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if cache, err := os.UserCacheDir(); err == nil { // where .ci/needs-load-tools installs
-		_ = os.Setenv("PATH", filepath.Join(cache, "netbank", "bin")+":"+os.Getenv("PATH"))
+	if cache, err := os.UserCacheDir(); err == nil { // .ci/needs-load-tools installs there, and HAProxy is in /usr/sbin
+		_ = os.Setenv("PATH", filepath.Join(cache, "netbank", "bin")+":"+os.Getenv("PATH")+":/usr/sbin")
 	}
 	os.Exit(programs.Test(m))
 }

@@ -21,6 +21,7 @@ import (
 	"netbank/bench/ports"
 	"netbank/frontend/ops"
 	"netbank/internal/lab/harness"
+	"netbank/internal/setup"
 	"netbank/tests/programs"
 )
 
@@ -50,6 +51,7 @@ func TestJMeterCountsWhatTheAuditCounts(t *testing.T) {
 }
 
 func countsWhatTheAuditCounts(t *testing.T, tool loadTool) {
+	needs(t, "haproxy")
 	bank := bankBehindHAProxy(t)
 	type load struct {
 		kind            string
@@ -74,7 +76,7 @@ func countsWhatTheAuditCounts(t *testing.T, tool loadTool) {
 		}
 	}
 	t.Run("debits", func(t *testing.T) {
-		f(t, load{kind: "Debit", users: 3, payments: 20})
+		f(t, load{kind: "Debit", users: 4, payments: 12})
 	})
 	t.Run("rejected debits", func(t *testing.T) {
 		aboveTheMandates := func(t *testing.T, folder string) {
@@ -83,10 +85,11 @@ func countsWhatTheAuditCounts(t *testing.T, tool loadTool) {
 		f(t, load{kind: "Debit", users: 2, payments: 4, spoil: aboveTheMandates, failures: map[string]int{"rejected; why=single-limit": 4}})
 	})
 	t.Run("payments through the line", func(t *testing.T) {
-		// The waiting room lets in a first burst of about ten, and then one a second.
-		operate(t, bank, "policy set --core-capacity 1 --reason test --yes")
-		defer operate(t, bank, "policy set --core-capacity 0 --reason test --yes")
-		f(t, load{kind: "Payment", users: 20, payments: 22})
+		// The line closes with about twelve customers inside. With one seat they queue and leave one by one, so however fast
+		// the machine is, the first user comes back while the others are still there.
+		operate(t, bank, "policy set --core-capacity 1 --seats 1 --reason test --yes")
+		defer operate(t, bank, "policy set --core-capacity 0 --seats 0 --reason test --yes")
+		f(t, load{kind: "Payment", users: 20, payments: 24})
 		var status ops.Status
 		decode(t, operate(t, bank, "status --json"), &status)
 		waits := status.Line.Waits
@@ -114,9 +117,16 @@ func bankBehindHAProxy(t *testing.T) string {
 	first := ports.ForTest(t, 7).First
 	call(t, fmt.Sprintf(`cd "$2" && "$1" init --first-port %d --balancer 127.0.0.2 --customer-url https://localhost:%d`, first, first+5), programs.Bank, dir)
 	folder := filepath.Join(dir, "bank")
-	bank := programs.Start(t, harness.Command{Program: programs.Lab, Args: []string{"up", folder}})
-	t.Cleanup(func() { bank.Stop(harness.StopLimit) })
-	awaitOutput(t, bank, "The bank is running")
+	bank, err := setup.Load(folder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	// These are the processes of `netbank-lab up`, whose core is too quick for a lasting line.
+	start := func(program string, args ...string) { programs.Start(t, harness.Command{Program: program, Args: args}) }
+	core := filepath.Join(folder, setup.CoreFolder)
+	start(programs.Lab, append(setup.CoreArgs(core, filepath.Join(core, "data"), bank.SimulatedCore), "--model=fixed:500ms")...)
+	start("haproxy", "-db", "-C", filepath.Join(folder, setup.HAProxyFolder), "-f", "haproxy.cfg")
+	start(programs.Bank, "serve", "--config", filepath.Join(folder, bank.Nodes[0].Folder, setup.NodeFile))
 	return folder
 }
 
