@@ -29,7 +29,7 @@ func bank(t *testing.T) string {
 	if data := os.Getenv("NETBANK_DEMO"); data != "" {
 		return data
 	}
-	return newBank(t, "--core-model", "fixed:0")
+	return newBank(t, "--core-model", "fixed:0", "--no-line") // wrk's thousands of pages would close the line for the next tool
 }
 
 // newBank starts a demo bank, and returns its data directory.
@@ -118,10 +118,9 @@ func decode(t *testing.T, text []byte, into any) {
 
 // Each script runs for about a second.
 func TestScriptsDriveABank(t *testing.T) {
-	needs(t, "bash", "jq", "curl")
+	needs(t, "bash", "jq", "curl", "wrk", "vegeta")
 	data := bank(t)
 	t.Run("wrk", func(t *testing.T) {
-		needs(t, "wrk")
 		out := bytes.TrimSpace(call(t, `./wrk.sh "$1" -t1 -c2 -d1s`, data))
 		var said struct{ Requests, Refused, SocketErrors int64 }
 		decode(t, out[bytes.LastIndexByte(out, '\n')+1:], &said)
@@ -130,7 +129,6 @@ func TestScriptsDriveABank(t *testing.T) {
 		}
 	})
 	t.Run("vegeta", func(t *testing.T) {
-		needs(t, "vegeta")
 		for _, script := range []string{"status", "create", "page"} {
 			var said struct {
 				Requests    int64
