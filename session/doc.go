@@ -32,7 +32,7 @@
 // The two halves of a double click are one sign-in (Client.Form). If an equal attempt reaches a node while the first
 // one is under way, it gets the first one's answer and cookie, and is not counted again. If a balancer sends the halves
 // to two nodes, there are two sign-ins, and the newer one counts. A browser that has kept the older cookie is asked to
-// sign in once more.
+// sign in once more. To make that rare, the pages' script does not send a second half.
 //
 // # Locks, and the guard against locking others out
 //

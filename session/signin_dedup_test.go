@@ -60,6 +60,36 @@ func TestDoubleClick_BothHalvesGetOneSession(t *testing.T) {
 	})
 }
 
+// A balancer that counts open requests sends the halves to two nodes, and the browser keeps the answer to the second.
+func TestDoubleClick_AtTwoNodesCostsAtMostAnotherSignIn(t *testing.T) {
+	f := func(secondTakes time.Duration, want error) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			b, first := slowly(t)
+			second := newStore(t, b, dropped{})
+			second.hasher.matches = func(h Hash, password string) bool {
+				time.Sleep(secondTakes)
+				return h.matches(password)
+			}
+			for range 10 { // they must not add up to a lock
+				var firstHalf sync.WaitGroup
+				firstHalf.Go(func() { _, _ = first.SignIn(form, "anna", secret, soon()) })
+				synctest.Wait()
+				kept, err := second.SignIn(form, "anna", secret, soon())
+				firstHalf.Wait()
+				if err != nil {
+					t.Fatal(err)
+				}
+				if _, err := second.Open([]byte(kept.Cookie)); !errors.Is(err, want) {
+					t.Fatalf("the second half takes %v: %v", secondTakes, err)
+				}
+			}
+		})
+	}
+	f(1500*time.Millisecond, nil)
+	f(500*time.Millisecond, ErrReplaced)
+}
+
 func TestDoubleClick_AFailureIsCountedOnceAndReportedTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, s := slowly(t)

@@ -88,6 +88,13 @@ func fromTheShopAndBack(v *visitor, language string, javascript bool) {
 func doubleClickOnSignIn(v *visitor) {
 	_, link := v.lab.simplePay(v.t)
 	v.open(link)
+	// Events of a script send nothing, but tell whether the page would have let them pass.
+	const submit = `password.form.dispatchEvent(new Event("submit", {cancelable: true}))`
+	if passed := v.glance(`[` + submit + `, ` + submit + `].join()`); passed != "true,false" {
+		v.t.Errorf("the halves of a double click are sent: %s", passed)
+	}
+	v.until("a later click is sent", func() bool { return v.glance(`String(`+submit+`)`) == "true" })
+	v.open(link)
 	v.run(chromedp.SendKeys(chromedp.CSS("#username"), v.who.Username), chromedp.SendKeys(chromedp.CSS("#password"), v.who.Password))
 	v.doubleClick(`form[action*="/sign-in"] button`)
 	v.sees(".reserved-text")

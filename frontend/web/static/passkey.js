@@ -84,6 +84,18 @@ function offerToShowPassword() {
   addEventListener("pagehide", () => show(false));
 }
 
+// A balancer may send the halves of a double click to two nodes. If the first half were checked last, it would end the session of the
+// second, whose cookie the browser has.
+function ignoreDoubleClickOnSignIn() {
+  const password = document.getElementById("password");
+  if (!password) return;
+  let sent = -Infinity;
+  password.form.addEventListener("submit", (event) => {
+    if (event.timeStamp - sent < 1000) event.preventDefault();
+    else sent = event.timeStamp;
+  });
+}
+
 // The button that asks for a message counts down until the bank will send one. Timers stop while a phone shows its messages, so
 // it goes by the clock.
 function countDownResend() {
@@ -147,6 +159,7 @@ function countDownDeadline() {
 function setUpPage() {
   offerPasskey();
   offerToShowPassword();
+  ignoreDoubleClickOnSignIn();
   followScan();
   countDownResend();
   countDownDeadline();
