@@ -128,7 +128,7 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 	roots.AppendCertsFromPEM([]byte(read(t, pki("ca.pem"))))
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true}}
 	defer client.CloseIdleConnections()
-	f := func(url string, kib, status int, want string) {
+	f := func(url string, kib, status int, want string) (page string) {
 		t.Helper()
 		req, _ := http.NewRequest(http.MethodGet, url, nil)
 		for name, value := range otherSites(kib) {
@@ -140,9 +140,12 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 		if body, _ := io.ReadAll(resp.Body); resp.StatusCode != status || !strings.Contains(resp.Proto+" "+string(body), want) {
 			t.Errorf("%s: %s %s %.200s", url, resp.Proto, resp.Status, body)
 		}
+		return resp.Header.Get("Netbank-Page")
 	}
 	f("https://"+secure+"/sign-in", 32, 200, "HTTP/2.0")
-	f("http://"+front+"/sign-in", 100, 431, "返回 · Go back")
+	if page := f("http://"+front+"/sign-in", 100, 431, "返回 · Go back"); page != "refused; why=bad-request" {
+		t.Errorf("nginx names its page for large headers %q", page)
+	}
 	// Health checks come with neither a client's address nor a certificate.
 	f("https://"+node+"/readyz", 0, 200, "ok\n")
 	f("https://"+r.Dev.PartnerAddr+"/readyz", 0, 200, "ok\n")
@@ -164,7 +167,9 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 		must(t, err)
 	}
 	r.Node.Kill()
-	f("https://"+secure+"/sign-in", 0, 502, "do not pay in another way yet")
+	if page := f("https://"+secure+"/sign-in", 0, 502, "do not pay in another way yet"); page != "error; why=balancer" {
+		t.Errorf("nginx names its page for a broken connection %q", page)
+	}
 	f("https://"+secure+"/pay/secret-link", 0, 502, "")
 	logged := read(t, r.LogFile("nginx"))
 	must(t, syslog.SetReadDeadline(time.Now().Add(time.Minute)))
