@@ -95,6 +95,7 @@ func (m *Machine) auditRemoval(act Act, removed *Customer) {
 	for _, last := range m.Acts(1) {
 		isCleanUp := last.Verb == VerbRemoveCustomer && strings.HasSuffix(last.Detail, cleanUpDetail)
 		if isCleanUp && last.Operator == act.Operator && last.Reason == act.Reason {
+			act.Number = last.Number
 			m.emitAct(&act)
 			return
 		}

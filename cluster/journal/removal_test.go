@@ -128,7 +128,7 @@ func TestRemoval_ACleanUpIsOneAuditEvent_AndHidesNobodyElse(t *testing.T) {
 			t.Errorf("%s has an audit event: %v", put.Username, entry)
 		}
 		inFeed := slices.ContainsFunc(b.lastEvents(), func(e Event) bool {
-			return e.Verb == VerbRemoveCustomer && e.Customer == CustomerID(put.Id) && e.Operator == operator && (e.Number != 0) == wantEntry
+			return e.Verb == VerbRemoveCustomer && e.Customer == CustomerID(put.Id) && e.Operator == operator && e.Number == b.m.lastAct()
 		})
 		if !inFeed {
 			t.Errorf("%s: the feed has %+v", put.Username, b.lastEvents())
