@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -69,6 +71,31 @@ func TestDrive_KeepsCustomersUntilInterrupted_CountsPayments_AndLeavesLittleTrac
 		t.Errorf("the folder has %q; want only the result", left)
 	}
 
+	// The tool is still running at the interrupt.
+	busy := ready("busy")
+	must(t, json.Unmarshal([]byte(read(t, filepath.Join(out, "drive.json"))), &terms))
+	var settled atomic.Int64
+	var tool sync.WaitGroup
+	tool.Go(func() {
+		for i := range 9000 { // fewer than drive has announced
+			key := fmt.Sprint("busy-", i)
+			debit, err := partner.Debit(terms.Mandates[0], &flow.Debit{EndToEndID: key, Amount: "0.01", Currency: "CNY"}, key)
+			if err != nil || debit.Status.Status == "RJCT" {
+				return
+			}
+			settled.Add(1)
+		}
+	})
+	r.Await("the first debits", func() bool { return settled.Load() >= 5 }, busy)
+	busy.Signal(syscall.SIGINT)
+	tool.Wait()
+	code := busy.ExitCode()
+	var counted struct{ Paid int64 }
+	must(t, json.Unmarshal([]byte(read(t, resultFile)), &counted))
+	if code != 0 || counted.Paid != settled.Load() {
+		t.Errorf("the tool has made %d debits; exit code %d:\n%s", settled.Load(), code, read(t, busy.Output))
+	}
+
 	wantEnd(drive("failed", "--", "false"), 1, 0, 0)
 
 	var log struct{ Acts []ops.Act }
@@ -79,8 +106,8 @@ func TestDrive_KeepsCustomersUntilInterrupted_CountsPayments_AndLeavesLittleTrac
 			cleanUps++
 		}
 	}
-	if cleanUps != 3 {
-		t.Errorf("three clean-ups are %d entries of the audit log", cleanUps)
+	if cleanUps != 4 {
+		t.Errorf("four clean-ups are %d entries of the audit log", cleanUps)
 	}
 	// Only this partner's traffic is not missed when it ends.
 	r.Operate(0, []string{"partners", "show", fmt.Sprint(monitor.RehearsalPartner)})

@@ -25,7 +25,7 @@ type Drive struct {
 	stagingFlags
 	Script    []string `arg:"" optional:"" help:"After --: a script of bench/external, or your own, and its arguments."`
 	Out       string   `help:"Instead of running a script, write what load tools need to this folder, and wait for Ctrl-C. It must be new, empty or an earlier run's." type:"path" placeholder:"DIR"`
-	JSON      string   `name:"json" help:"Also write the result to this file, as JSON." type:"path" placeholder:"FILE"`
+	JSON      string   `name:"json" help:"Also write the result to this file, as JSON. It may replace only an earlier result." type:"path" placeholder:"FILE"`
 	Customers int      `help:"Test customers, each with a mandate. Flows need 30 for each payment a second, because a one-time code is valid once." default:"600"`
 	Payments  int64    `help:"The most payments that the tool may make." default:"10000"`
 }
@@ -40,7 +40,7 @@ func (*Drive) Help() string {
 
 It asks, enrols test customers, and writes a folder with their secrets and the bank's addresses. With --out, it keeps them until Ctrl-C, for 12 hours at most, while you run your tool. A script gets a temporary folder as its first argument, and only the script writes to standard output.
 
-Then it audits, removes the customers and its own files, and says how many paid, how many a second, and how long they waited.
+Then it removes the customers, audits, deletes its own files, and says how many paid, how many a second, and how long they waited.
 
 With a real core, real money moves. The exit code is 0 only if the audit finds nothing, and a script has succeeded.`
 }
@@ -106,10 +106,8 @@ func (d *Drive) Run() (err error) {
 			return out.keep(ctx, func(dir string) error { return writeScriptFolder(dir, s) })
 		}
 	}
-	if d.JSON != "" { // is emptied, so that nobody takes an earlier result for this run's
-		if err := os.WriteFile(d.JSON, nil, 0o644); err != nil {
-			return exit.Usage("--json: %w; name a file that you can write", err)
-		}
+	if err := checkResultFile(d.JSON); err != nil {
+		return err
 	}
 	need := stagingNeed{
 		customers: d.Customers, mandates: d.Customers, paymentsMax: d.Payments,
@@ -117,6 +115,9 @@ func (d *Drive) Run() (err error) {
 	}
 	var result *summary
 	err = d.stage(ctx, need, func(s *staging) (auditErr error) {
+		if d.JSON != "" {
+			_ = os.Truncate(d.JSON, 0) // so that nobody takes an earlier result for this run's; there may be none
+		}
 		loadErr := load(ctx, s)
 		result, auditErr = auditLoad(context.WithoutCancel(ctx), s) // a script that failed may have moved money too
 		return errors.Join(loadErr, auditErr)
@@ -129,6 +130,8 @@ func (d *Drive) Run() (err error) {
 
 // auditLoad returns a summary also if the audit has findings, which are an error.
 func auditLoad(ctx context.Context, s *staging) (*summary, error) {
+	// A tool may still be running. Without its customers it can move no more money, so the audit sees all.
+	removeErr := s.endCustomers(ctx)
 	report, payments, err := s.audit(ctx, nil)
 	if err != nil {
 		return nil, err
@@ -142,7 +145,7 @@ func auditLoad(ctx context.Context, s *staging) (*summary, error) {
 		err = errors.New("the audit has findings")
 	}
 	payments = slices.DeleteFunc(payments, func(p ops.Payment) bool { return p.ID == s.probe })
-	return summarise(payments, report.FindingsCount), err
+	return summarise(payments, report.FindingsCount), errors.Join(err, removeErr)
 }
 
 func (d *Drive) report(result *summary) error {
@@ -153,11 +156,48 @@ func (d *Drive) report(result *summary) error {
 	if d.JSON == "" {
 		return nil
 	}
+	if err := checkResultFile(d.JSON); err != nil { // it may be one of the folder's files
+		return err
+	}
 	text, err := json.MarshalIndent(result, "", "  ")
 	if err != nil {
 		return err
 	}
 	return os.WriteFile(d.JSON, append(text, '\n'), 0o644)
+}
+
+// resultBytesMax is more than any result has.
+const resultBytesMax = 1 << 20
+
+// checkResultFile refuses a file that cannot be written, or that has anything but an earlier result. It changes nothing.
+func checkResultFile(path string) error {
+	if path == "" {
+		return nil
+	}
+	info, statErr := os.Stat(path)
+	if statErr == nil && info.Mode().IsRegular() && info.Size() > 0 {
+		var earlier struct{ PaidPerSecond *float64 }
+		if info.Size() <= resultBytesMax {
+			text, _ := os.ReadFile(path) // what cannot be read or parsed is no result
+			_ = json.Unmarshal(text, &earlier)
+		}
+		if earlier.PaidPerSecond == nil {
+			return exit.Usage("--json would overwrite %s, which is not a result of drive; name another file", shown(path))
+		}
+	}
+	flags := os.O_WRONLY
+	if statErr != nil {
+		flags |= os.O_CREATE | os.O_EXCL
+	}
+	trial, err := os.OpenFile(path, flags, 0o644)
+	if err != nil {
+		return exit.Usage("--json: %w; name a file that you can write", err)
+	}
+	trial.Close()
+	if statErr != nil {
+		return os.Remove(path)
+	}
+	return nil
 }
 
 // keep fills the folder, and waits for Ctrl-C, which is the normal end.

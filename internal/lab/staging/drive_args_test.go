@@ -59,3 +59,22 @@ func TestDrive_RefusesBadFlagsFirst(t *testing.T) {
 	f("standard output is the script's", "--out", out, "--json", "-")
 	f("name a new or empty folder", "--out", os.Args[0])
 }
+
+func TestDrive_TheResultReplacesOnlyAnEarlierResult(t *testing.T) {
+	f := func(content string, replaces bool) {
+		t.Helper()
+		path := filepath.Join(t.TempDir(), "file")
+		must(t, os.WriteFile(path, []byte(content), 0o600))
+		if err := checkResultFile(path); (err == nil) != replaces {
+			t.Errorf("%.40q: %v", content, err)
+		}
+		if after, err := os.ReadFile(path); string(after) != content {
+			t.Errorf("the check has changed %.40q: %v", content, err)
+		}
+	}
+	f("", true)
+	f(`{"payments": 0, "paidPerSecond": 0}`, true)
+	f("a key-encryption key\n", false)
+	f(`{"customerURL": "https://pay.bank.example"}`, false)
+	f(strings.Repeat(" ", resultBytesMax)+`{"paidPerSecond": 1}`, false)
+}

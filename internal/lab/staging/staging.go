@@ -61,6 +61,7 @@ type staging struct {
 	fingerprint string    // of the partner's certificate
 	began       time.Time // by the journal's clock
 	probe       string    // id of the payment that enrolPartner has created
+	removed     int       // customers of this run who were removed
 }
 
 // stagingName is that of the partner, the payee and the customers, and the reason in the audit log.
@@ -220,12 +221,10 @@ func (s *staging) enrol(ctx context.Context) error {
 // cleanUp goes on after an error, because each part makes the bank safer.
 func (s *staging) cleanUp(ctx context.Context) error {
 	say("cleaning up")
-	err := errors.Join(s.cancelOpen(ctx), s.putPartner(ctx))
-	removed, removeErr := s.removeCustomers(ctx)
-	if err := errors.Join(err, removeErr); err != nil {
+	if err := errors.Join(s.cancelOpen(ctx), s.putPartner(ctx), s.endCustomers(ctx)); err != nil {
 		return fmt.Errorf("the clean-up is incomplete; the next run completes it: %w", err)
 	}
-	say("removed %s test customers with their passkeys and mandates", money.Grouped(int64(removed)))
+	say("removed %s test customers with their passkeys and mandates", money.Grouped(int64(s.removed)))
 	return nil
 }
 

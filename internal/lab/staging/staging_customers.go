@@ -71,6 +71,13 @@ func (s *staging) removeCustomers(ctx context.Context) (int, error) {
 	return len(found), err
 }
 
+// endCustomers removes those of this run. It may be repeated.
+func (s *staging) endCustomers(ctx context.Context) error {
+	found, err := s.removeCustomers(ctx)
+	s.removed = max(s.removed, found)
+	return err
+}
+
 // enrolCustomers gives them no telephone number, so that the bank sends no message.
 func (s *staging) enrolCustomers(ctx context.Context) error {
 	// Each run draws new ids, because those of removed customers cannot be used again.
