@@ -19,6 +19,9 @@ type Line struct {
 	Fair      bool          // see journal.Line
 	// Lanes is nil unless the line is fair and closed. The Turns of Pace then hold only for visitors without a payment.
 	Lanes *waiting.Lanes
+
+	Passwords    bool // the line waits for the identity provider, and there is room for customers who have a password
+	ProviderFull bool // as many have been sent to the identity provider as its pace allows, whether the line is closed or not
 }
 
 // Outlook returns what customers can expect in a lane. The zero lane is that of visitors without a payment.

@@ -54,6 +54,7 @@ var commandTable = indexByBody(
 	row((*Command).GetNoteFailures, (*Machine).noteFailures, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetSignIn, (*Machine).signIn, Version, signInNeeds, ofCustomer),
 	row((*Command).GetSignInByPasskey, (*Machine).signInByPasskey, VersionSignIn, passkeySignInNeeds, ofCustomer),
+	row((*Command).GetSignInByProvider, (*Machine).signInByProvider, VersionProvider, needsNothing, ofCustomer),
 	row((*Command).GetEndSession, (*Machine).endSession, Version, endSessionNeeds, ofCustomer),
 	row((*Command).GetUnlock, (*Machine).unlock, Version, needsNothing, ofCustomer),
 	row((*Command).GetBlockCustomer, (*Machine).blockCustomer, VersionBlock, blockNeeds, ofCustomer),

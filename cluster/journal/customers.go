@@ -442,13 +442,14 @@ const (
 	customerFormatIBAN       = 4 // adds, too, the IBAN of each account
 	customerFormatHash       = 5 // adds, too, RehashedFrom, which is empty for an old hash
 	customerFormatProtection = 6 // adds, too, OldHash and the Protection
+	customerFormatProvider   = 7 // adds, too, ByProvider and Recovered
 )
 
 func customerOf(c *command.PutCustomer, version uint32) Customer {
 	record := Customer{
 		ID: CustomerID(c.Id), Username: c.Username, PasswordSealed: c.PasswordSealed, TOTPSealed: c.TotpSealed,
 		Name: c.Name, ReservedMessage: c.ReservedMessage, Tier: c.Tier, Locale: c.Locale, Accounts: make([]Account, len(c.Accounts)),
-		PhoneSealed: c.PhoneSealed,
+		PhoneSealed: c.PhoneSealed, ByProvider: c.SignIn == command.SignInWay_SIGN_IN_WAY_PROVIDER,
 	}
 	for i, a := range c.Accounts {
 		record.Accounts[i] = Account{Number: a.Number, Currency: a.Currency, Label: a.Label}
@@ -463,6 +464,8 @@ func customerOf(c *command.PutCustomer, version uint32) Customer {
 func appendCustomer(to []byte, c *Customer) []byte {
 	format := byte(customerFormat)
 	switch {
+	case c.ByProvider || c.Recovered != 0:
+		format = customerFormatProvider
 	case c.Protection != Protection{}:
 		format = customerFormatProtection
 	case c.OldHash || len(c.RehashedFrom) > 0:
@@ -498,8 +501,11 @@ func appendCustomer(to []byte, c *Customer) []byte {
 	if format >= customerFormatHash {
 		to = appendText(to, c.RehashedFrom)
 	}
-	if format == customerFormatProtection {
+	if format >= customerFormatProtection {
 		to = append(to, bit(c.OldHash), byte(c.Protected), byte(c.Resets), byte(c.Stale))
+	}
+	if format >= customerFormatProvider {
+		to = binary.AppendUvarint(append(to, bit(c.ByProvider)), uint64(c.Recovered))
 	}
 	return to
 }
@@ -510,7 +516,7 @@ const storedTextMax = 1 << 16
 func readCustomer(b []byte) (c Customer, ok bool) {
 	p := parser{rest: b}
 	format := p.byte()
-	if format < customerFormat || format > customerFormatProtection {
+	if format < customerFormat || format > customerFormatProvider {
 		return c, false
 	}
 	str := func() string { return string(p.text(storedTextMax)) }
@@ -539,9 +545,13 @@ func readCustomer(b []byte) (c Customer, ok bool) {
 		c.RehashedFrom = append([]byte(nil), p.text(sha256.Size)...)
 		c.OldHash = len(c.RehashedFrom) == 0
 	}
-	if format == customerFormatProtection {
+	if format >= customerFormatProtection {
 		set := func() Credentials { return Credentials(p.atMost(uint64(credentialsAll))) }
 		c.OldHash, c.Protection = p.flag(), Protection{set(), set(), set()}
+	}
+	if format >= customerFormatProvider {
+		c.ByProvider = p.flag()
+		c.Recovered = p.millis()
 	}
 	return c, !p.bad && len(p.rest) == 0
 }
@@ -562,6 +572,9 @@ func (m *Machine) stored(id CustomerID) (Customer, bool) {
 func (m *Machine) putRecord(c *Customer) {
 	if c.Protection != (Protection{}) {
 		m.needs(VersionSecurity)
+	}
+	if c.ByProvider {
+		m.needs(VersionProvider)
 	}
 	m.touchCustomer(PartRecord, c.ID)
 	m.noteTier(c)

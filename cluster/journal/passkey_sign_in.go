@@ -58,13 +58,17 @@ func (m *Machine) acceptsAssertion(r *accessRecord, f *factors, c *command.SignI
 	switch k, issued := f.passkey(c.Credential), Millis(c.IssuedMs); {
 	case k == nil || !k.hasKey(c.Checked):
 		return FactorRefused
-	case issued < max(r.signedIn, f.challengesFrom) || issued <= m.now-ChallengeFor || issued > m.now+m.limits.ClockSlack,
-		c.AfterEpoch != 0 && r.epoch > Epoch(c.AfterEpoch):
+	case !m.isFresh(r, f, issued), c.AfterEpoch != 0 && r.epoch > Epoch(c.AfterEpoch):
 		return FactorUsed
 	case !m.counterFits(k, c.SignCount, c.Synced):
 		return FactorRefused
 	}
 	return Done
+}
+
+// isFresh reports whether a passkey's challenge or the ticket of a trip to the identity provider can still sign in.
+func (m *Machine) isFresh(r *accessRecord, f *factors, issued Millis) bool {
+	return issued >= max(r.signedIn, f.challengesFrom) && issued > m.now-ChallengeFor && issued <= m.now+m.limits.ClockSlack
 }
 
 // useAssertion uses up an assertion that was accepted.

@@ -318,6 +318,9 @@ type Customer struct {
 	RehashedFrom    []byte     // SHA-256 of the sealed password before that happened; empty if it has not
 	Protection
 	Codes Codes
+
+	ByProvider bool   // the customer signs in at the bank's identity provider, and has no password
+	Recovered  Millis // the last recovery while that was so; 0 if there was none
 }
 
 // Access is a customer's sign-in state: the newest session and the failed attempts. Failures are counted in separate

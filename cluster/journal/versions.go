@@ -37,7 +37,8 @@ const (
 	VersionResend     = 26 // a one-time code is sent again; one that was right does not count against CodesPerHour
 	VersionLanes      = 27 // the fair line with its lanes and reserves; the longest wait
 	VersionRevisions  = 28 // an approval covers one change; new records can wait; a lock-out voids clicks; limits go by the statements' day; a clean-up is one act
-	VersionNewest     = VersionRevisions
+	VersionProvider   = 29 // customers sign in at the bank's identity provider; the policy states its rate
+	VersionNewest     = VersionProvider
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
@@ -245,6 +246,8 @@ func resealNeeds(c *command.Reseal) versions {
 func putCustomerNeeds(c *command.PutCustomer) versions {
 	v := putCustomerFieldsNeed(c)
 	switch {
+	case c.GetSignIn() == command.SignInWay_SIGN_IN_WAY_PROVIDER:
+		return knownFrom(VersionProvider)
 	case c.GetLine().GetPartial():
 		return effectiveFrom(VersionRevisions).atLeast(VersionSafeguards)
 	case c.GetLine() != nil: // earlier batches apply the line by their own rules

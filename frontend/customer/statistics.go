@@ -47,6 +47,9 @@ func (c *Pages) Admitted() (withSession, withoutSession uint64) {
 	return c.withSession.Load(), c.withoutSession.Load()
 }
 
+// Departures returns how many customers were sent to the identity provider.
+func (c *Pages) Departures() uint64 { return c.departures.Load() }
+
 func (c *Pages) countAdmitted(q *request) {
 	// The waiting page does not open the session. The leader counts passkeys itself.
 	if _, err := c.openSession(q); err == nil && !q.byPasskey {

@@ -80,6 +80,56 @@ func (WebhookEvents) EnumDescriptor() ([]byte, []int) {
 	return file_journal_proto_rawDescGZIP(), []int{0}
 }
 
+// SignInWay says where a customer signs in.
+type SignInWay int32
+
+const (
+	SignInWay_SIGN_IN_WAY_UNSPECIFIED SignInWay = 0 // as before; with a password if the customer is new
+	SignInWay_SIGN_IN_WAY_PASSWORD    SignInWay = 1
+	SignInWay_SIGN_IN_WAY_PROVIDER    SignInWay = 2 // at the bank's identity provider
+)
+
+// Enum value maps for SignInWay.
+var (
+	SignInWay_name = map[int32]string{
+		0: "SIGN_IN_WAY_UNSPECIFIED",
+		1: "SIGN_IN_WAY_PASSWORD",
+		2: "SIGN_IN_WAY_PROVIDER",
+	}
+	SignInWay_value = map[string]int32{
+		"SIGN_IN_WAY_UNSPECIFIED": 0,
+		"SIGN_IN_WAY_PASSWORD":    1,
+		"SIGN_IN_WAY_PROVIDER":    2,
+	}
+)
+
+func (x SignInWay) Enum() *SignInWay {
+	p := new(SignInWay)
+	*p = x
+	return p
+}
+
+func (x SignInWay) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (SignInWay) Descriptor() protoreflect.EnumDescriptor {
+	return file_journal_proto_enumTypes[1].Descriptor()
+}
+
+func (SignInWay) Type() protoreflect.EnumType {
+	return &file_journal_proto_enumTypes[1]
+}
+
+func (x SignInWay) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use SignInWay.Descriptor instead.
+func (SignInWay) EnumDescriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{1}
+}
+
 // Person says whether a customer's record is about the same person as the one that it replaces.
 type Person int32
 
@@ -117,11 +167,11 @@ func (x Person) String() string {
 }
 
 func (Person) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[1].Descriptor()
+	return file_journal_proto_enumTypes[2].Descriptor()
 }
 
 func (Person) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[1]
+	return &file_journal_proto_enumTypes[2]
 }
 
 func (x Person) Number() protoreflect.EnumNumber {
@@ -130,7 +180,7 @@ func (x Person) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Person.Descriptor instead.
 func (Person) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{1}
+	return file_journal_proto_rawDescGZIP(), []int{2}
 }
 
 type Factor int32
@@ -172,11 +222,11 @@ func (x Factor) String() string {
 }
 
 func (Factor) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[2].Descriptor()
+	return file_journal_proto_enumTypes[3].Descriptor()
 }
 
 func (Factor) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[2]
+	return &file_journal_proto_enumTypes[3]
 }
 
 func (x Factor) Number() protoreflect.EnumNumber {
@@ -185,7 +235,7 @@ func (x Factor) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Factor.Descriptor instead.
 func (Factor) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{2}
+	return file_journal_proto_rawDescGZIP(), []int{3}
 }
 
 type Outcome int32
@@ -227,11 +277,11 @@ func (x Outcome) String() string {
 }
 
 func (Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[3].Descriptor()
+	return file_journal_proto_enumTypes[4].Descriptor()
 }
 
 func (Outcome) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[3]
+	return &file_journal_proto_enumTypes[4]
 }
 
 func (x Outcome) Number() protoreflect.EnumNumber {
@@ -240,7 +290,7 @@ func (x Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Outcome.Descriptor instead.
 func (Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{3}
+	return file_journal_proto_rawDescGZIP(), []int{4}
 }
 
 type Source int32
@@ -279,11 +329,11 @@ func (x Source) String() string {
 }
 
 func (Source) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[4].Descriptor()
+	return file_journal_proto_enumTypes[5].Descriptor()
 }
 
 func (Source) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[4]
+	return &file_journal_proto_enumTypes[5]
 }
 
 func (x Source) Number() protoreflect.EnumNumber {
@@ -292,7 +342,7 @@ func (x Source) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Source.Descriptor instead.
 func (Source) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{4}
+	return file_journal_proto_rawDescGZIP(), []int{5}
 }
 
 type Delivery int32
@@ -333,11 +383,11 @@ func (x Delivery) String() string {
 }
 
 func (Delivery) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[5].Descriptor()
+	return file_journal_proto_enumTypes[6].Descriptor()
 }
 
 func (Delivery) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[5]
+	return &file_journal_proto_enumTypes[6]
 }
 
 func (x Delivery) Number() protoreflect.EnumNumber {
@@ -346,7 +396,7 @@ func (x Delivery) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Delivery.Descriptor instead.
 func (Delivery) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{5}
+	return file_journal_proto_rawDescGZIP(), []int{6}
 }
 
 type Role int32
@@ -382,11 +432,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[6].Descriptor()
+	return file_journal_proto_enumTypes[7].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[6]
+	return &file_journal_proto_enumTypes[7]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -395,7 +445,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{6}
+	return file_journal_proto_rawDescGZIP(), []int{7}
 }
 
 // Lever is a setting that operators move and the leader carries out.
@@ -432,11 +482,11 @@ func (x Lever) String() string {
 }
 
 func (Lever) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[7].Descriptor()
+	return file_journal_proto_enumTypes[8].Descriptor()
 }
 
 func (Lever) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[7]
+	return &file_journal_proto_enumTypes[8]
 }
 
 func (x Lever) Number() protoreflect.EnumNumber {
@@ -445,7 +495,7 @@ func (x Lever) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Lever.Descriptor instead.
 func (Lever) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{7}
+	return file_journal_proto_rawDescGZIP(), []int{8}
 }
 
 // A secret in the journal that is sealed under the key-encryption key.
@@ -494,11 +544,11 @@ func (x Secret) String() string {
 }
 
 func (Secret) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[8].Descriptor()
+	return file_journal_proto_enumTypes[9].Descriptor()
 }
 
 func (Secret) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[8]
+	return &file_journal_proto_enumTypes[9]
 }
 
 func (x Secret) Number() protoreflect.EnumNumber {
@@ -507,7 +557,7 @@ func (x Secret) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Secret.Descriptor instead.
 func (Secret) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{8}
+	return file_journal_proto_rawDescGZIP(), []int{9}
 }
 
 // Batch is one Raft log entry. It contains the commands that the leader collected while earlier entries were being
@@ -704,6 +754,7 @@ type Command struct {
 	//	*Command_ResumeWebhooks
 	//	*Command_RehashPassword
 	//	*Command_SignInByPasskey
+	//	*Command_SignInByProvider
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1707,6 +1758,15 @@ func (x *Command) GetSignInByPasskey() *SignInByPasskey {
 	return nil
 }
 
+func (x *Command) GetSignInByProvider() *SignInByProvider {
+	if x != nil {
+		if x, ok := x.Body.(*Command_SignInByProvider); ok {
+			return x.SignInByProvider
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -2135,6 +2195,10 @@ type Command_SignInByPasskey struct {
 	SignInByPasskey *SignInByPasskey `protobuf:"bytes,132,opt,name=sign_in_by_passkey,json=signInByPasskey,proto3,oneof"`
 }
 
+type Command_SignInByProvider struct {
+	SignInByProvider *SignInByProvider `protobuf:"bytes,270,opt,name=sign_in_by_provider,json=signInByProvider,proto3,oneof"`
+}
+
 func (*Command_PutPartner) isCommand_Body() {}
 
 func (*Command_LockPartner) isCommand_Body() {}
@@ -2346,6 +2410,8 @@ func (*Command_ResumeWebhooks) isCommand_Body() {}
 func (*Command_RehashPassword) isCommand_Body() {}
 
 func (*Command_SignInByPasskey) isCommand_Body() {}
+
+func (*Command_SignInByProvider) isCommand_Body() {}
 
 // PutPartner adds a partner, or replaces the one with the same id.
 type PutPartner struct {
@@ -2686,7 +2752,8 @@ type PutCustomer struct {
 	// they have been sealed anew since. With this field, a replaced credential ends the session, and one that is reset is
 	// protected from then on.
 	Unchanged     *uint32     `protobuf:"varint,25,opt,name=unchanged,proto3,oneof" json:"unchanged,omitempty"`
-	Line          *ImportLine `protobuf:"bytes,26,opt,name=line,proto3" json:"line,omitempty"` // ignored before Batch.version 22
+	Line          *ImportLine `protobuf:"bytes,26,opt,name=line,proto3" json:"line,omitempty"`                                                   // ignored before Batch.version 22
+	SignIn        SignInWay   `protobuf:"varint,27,opt,name=sign_in,json=signIn,proto3,enum=netbank.journal.SignInWay" json:"sign_in,omitempty"` // from Batch.version 29 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2838,6 +2905,13 @@ func (x *PutCustomer) GetLine() *ImportLine {
 		return x.Line
 	}
 	return nil
+}
+
+func (x *PutCustomer) GetSignIn() SignInWay {
+	if x != nil {
+		return x.SignIn
+	}
+	return SignInWay_SIGN_IN_WAY_UNSPECIFIED
 }
 
 // ImportLine is what the proposer of a PutCustomer or PutPartner has found out, because only it can open sealed secrets.
@@ -5654,6 +5728,7 @@ type Freeze struct {
 	TotpStep      int64                  `protobuf:"varint,4,opt,name=totp_step,json=totpStep,proto3" json:"totp_step,omitempty"`
 	Checked       []byte                 `protobuf:"bytes,5,opt,name=checked,proto3" json:"checked,omitempty"`                             // SHA-256 of the public key, the sealed seed or the sealed password; empty in a session
 	KnownDevice   bool                   `protobuf:"varint,6,opt,name=known_device,json=knownDevice,proto3" json:"known_device,omitempty"` // as in the Attempt at the password
+	ByProvider    bool                   `protobuf:"varint,7,opt,name=by_provider,json=byProvider,proto3" json:"by_provider,omitempty"`    // the identity provider has named the customer; no other factor is given
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5726,6 +5801,13 @@ func (x *Freeze) GetChecked() []byte {
 func (x *Freeze) GetKnownDevice() bool {
 	if x != nil {
 		return x.KnownDevice
+	}
+	return false
+}
+
+func (x *Freeze) GetByProvider() bool {
+	if x != nil {
+		return x.ByProvider
 	}
 	return false
 }
@@ -8347,10 +8429,11 @@ type SignInByPasskey struct {
 	Node        uint32 `protobuf:"varint,7,opt,name=node,proto3" json:"node,omitempty"`
 	Incarnation uint64 `protobuf:"varint,8,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	// The customer's newest session when the challenge was made, if that was known; otherwise 0. No later one may have begun.
-	AfterEpoch    uint64 `protobuf:"varint,9,opt,name=after_epoch,json=afterEpoch,proto3" json:"after_epoch,omitempty"`
-	Synced        bool   `protobuf:"varint,10,opt,name=synced,proto3" json:"synced,omitempty"` // as in Proof
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	AfterEpoch     uint64 `protobuf:"varint,9,opt,name=after_epoch,json=afterEpoch,proto3" json:"after_epoch,omitempty"`
+	Synced         bool   `protobuf:"varint,10,opt,name=synced,proto3" json:"synced,omitempty"`                                       // as in Proof
+	BesideProvider bool   `protobuf:"varint,11,opt,name=beside_provider,json=besideProvider,proto3" json:"beside_provider,omitempty"` // the bank lets passkeys sign in customers of its identity provider
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SignInByPasskey) Reset() {
@@ -8453,6 +8536,66 @@ func (x *SignInByPasskey) GetSynced() bool {
 	return false
 }
 
+func (x *SignInByPasskey) GetBesideProvider() bool {
+	if x != nil {
+		return x.BesideProvider
+	}
+	return false
+}
+
+// SignInByProvider starts a session after the bank's identity provider has named the customer. It uses up the trip's ticket.
+type SignInByProvider struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Customer      uint64                 `protobuf:"varint,1,opt,name=customer,proto3" json:"customer,omitempty"`
+	IssuedMs      int64                  `protobuf:"varint,2,opt,name=issued_ms,json=issuedMs,proto3" json:"issued_ms,omitempty"` // when the browser was sent to the provider
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignInByProvider) Reset() {
+	*x = SignInByProvider{}
+	mi := &file_journal_proto_msgTypes[83]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignInByProvider) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignInByProvider) ProtoMessage() {}
+
+func (x *SignInByProvider) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[83]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignInByProvider.ProtoReflect.Descriptor instead.
+func (*SignInByProvider) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{83}
+}
+
+func (x *SignInByProvider) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *SignInByProvider) GetIssuedMs() int64 {
+	if x != nil {
+		return x.IssuedMs
+	}
+	return 0
+}
+
 // DropPasskey removes a passkey.
 type DropPasskey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8467,7 +8610,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8479,7 +8622,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8492,7 +8635,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -8543,7 +8686,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8555,7 +8698,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8568,7 +8711,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -8609,7 +8752,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8621,7 +8764,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8634,7 +8777,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -8705,7 +8848,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8717,7 +8860,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8730,7 +8873,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -8789,7 +8932,7 @@ type CloseManyContradictions struct {
 
 func (x *CloseManyContradictions) Reset() {
 	*x = CloseManyContradictions{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8801,7 +8944,7 @@ func (x *CloseManyContradictions) String() string {
 func (*CloseManyContradictions) ProtoMessage() {}
 
 func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8814,7 +8957,7 @@ func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseManyContradictions.ProtoReflect.Descriptor instead.
 func (*CloseManyContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *CloseManyContradictions) GetUntilMs() int64 {
@@ -8864,7 +9007,7 @@ type ReleaseHold struct {
 
 func (x *ReleaseHold) Reset() {
 	*x = ReleaseHold{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8876,7 +9019,7 @@ func (x *ReleaseHold) String() string {
 func (*ReleaseHold) ProtoMessage() {}
 
 func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8889,7 +9032,7 @@ func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseHold.ProtoReflect.Descriptor instead.
 func (*ReleaseHold) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ReleaseHold) GetReason() string {
@@ -8930,7 +9073,7 @@ type ResolveLost struct {
 
 func (x *ResolveLost) Reset() {
 	*x = ResolveLost{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8942,7 +9085,7 @@ func (x *ResolveLost) String() string {
 func (*ResolveLost) ProtoMessage() {}
 
 func (x *ResolveLost) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8955,7 +9098,7 @@ func (x *ResolveLost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveLost.ProtoReflect.Descriptor instead.
 func (*ResolveLost) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ResolveLost) GetPaymentIds() [][]byte {
@@ -9027,7 +9170,7 @@ type LostPayment struct {
 
 func (x *LostPayment) Reset() {
 	*x = LostPayment{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9039,7 +9182,7 @@ func (x *LostPayment) String() string {
 func (*LostPayment) ProtoMessage() {}
 
 func (x *LostPayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9052,7 +9195,7 @@ func (x *LostPayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostPayment.ProtoReflect.Descriptor instead.
 func (*LostPayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *LostPayment) GetBooking() *Difference {
@@ -9097,7 +9240,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9109,7 +9252,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9122,7 +9265,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Coverage) GetFromMs() int64 {
@@ -9177,7 +9320,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9189,7 +9332,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9202,7 +9345,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -9249,7 +9392,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9261,7 +9404,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9274,7 +9417,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -9335,7 +9478,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9347,7 +9490,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9360,7 +9503,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -9427,7 +9570,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9439,7 +9582,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9452,7 +9595,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -9510,7 +9653,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9522,7 +9665,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9535,7 +9678,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -9582,7 +9725,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9594,7 +9737,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9607,7 +9750,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -9663,7 +9806,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9675,7 +9818,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9688,7 +9831,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *BlockList) GetBlocks() []*ListedBlock {
@@ -9720,7 +9863,7 @@ type ListedBlock struct {
 
 func (x *ListedBlock) Reset() {
 	*x = ListedBlock{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9732,7 +9875,7 @@ func (x *ListedBlock) String() string {
 func (*ListedBlock) ProtoMessage() {}
 
 func (x *ListedBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9745,7 +9888,7 @@ func (x *ListedBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedBlock.ProtoReflect.Descriptor instead.
 func (*ListedBlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ListedBlock) GetNumber() uint64 {
@@ -9803,7 +9946,7 @@ type RemoveCustomer struct {
 
 func (x *RemoveCustomer) Reset() {
 	*x = RemoveCustomer{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9815,7 +9958,7 @@ func (x *RemoveCustomer) String() string {
 func (*RemoveCustomer) ProtoMessage() {}
 
 func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9828,7 +9971,7 @@ func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveCustomer.ProtoReflect.Descriptor instead.
 func (*RemoveCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *RemoveCustomer) GetCustomer() uint64 {
@@ -9871,7 +10014,7 @@ type ReadmitCustomer struct {
 
 func (x *ReadmitCustomer) Reset() {
 	*x = ReadmitCustomer{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9883,7 +10026,7 @@ func (x *ReadmitCustomer) String() string {
 func (*ReadmitCustomer) ProtoMessage() {}
 
 func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9896,7 +10039,7 @@ func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitCustomer.ProtoReflect.Descriptor instead.
 func (*ReadmitCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ReadmitCustomer) GetCustomer() uint64 {
@@ -9942,7 +10085,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9954,7 +10097,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9967,7 +10110,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -10074,7 +10217,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10086,7 +10229,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10099,7 +10242,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -10147,7 +10290,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10159,7 +10302,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10172,7 +10315,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -10228,7 +10371,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10240,7 +10383,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10253,7 +10396,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -10295,7 +10438,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10307,7 +10450,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10320,7 +10463,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -10398,7 +10541,7 @@ type AllowImport struct {
 
 func (x *AllowImport) Reset() {
 	*x = AllowImport{}
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10410,7 +10553,7 @@ func (x *AllowImport) String() string {
 func (*AllowImport) ProtoMessage() {}
 
 func (x *AllowImport) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10423,7 +10566,7 @@ func (x *AllowImport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowImport.ProtoReflect.Descriptor instead.
 func (*AllowImport) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{107}
+	return file_journal_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *AllowImport) GetFile() []byte {
@@ -10460,7 +10603,7 @@ type ImportMandates struct {
 
 func (x *ImportMandates) Reset() {
 	*x = ImportMandates{}
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10472,7 +10615,7 @@ func (x *ImportMandates) String() string {
 func (*ImportMandates) ProtoMessage() {}
 
 func (x *ImportMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10485,7 +10628,7 @@ func (x *ImportMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMandates.ProtoReflect.Descriptor instead.
 func (*ImportMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{108}
+	return file_journal_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ImportMandates) GetFile() []byte {
@@ -10540,7 +10683,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10552,7 +10695,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10565,7 +10708,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{109}
+	return file_journal_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Agreement) GetNumber() string {
@@ -10678,7 +10821,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10690,7 +10833,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10703,7 +10846,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{110}
+	return file_journal_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -10742,7 +10885,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10754,7 +10897,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10767,7 +10910,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{111}
+	return file_journal_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -10821,7 +10964,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10833,7 +10976,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10846,7 +10989,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{112}
+	return file_journal_proto_rawDescGZIP(), []int{113}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -10873,7 +11016,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10885,7 +11028,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10898,7 +11041,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{113}
+	return file_journal_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -11017,7 +11160,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11029,7 +11172,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11042,7 +11185,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{114}
+	return file_journal_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -11115,7 +11258,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11127,7 +11270,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11140,7 +11283,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{115}
+	return file_journal_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -11190,7 +11333,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11202,7 +11345,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11215,7 +11358,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{116}
+	return file_journal_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -11260,7 +11403,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11272,7 +11415,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11285,7 +11428,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{117}
+	return file_journal_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -11343,7 +11486,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11355,7 +11498,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11368,7 +11511,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{118}
+	return file_journal_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Plan) GetName() string {
@@ -11461,7 +11604,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11473,7 +11616,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11486,7 +11629,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{119}
+	return file_journal_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -11533,7 +11676,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[120]
+	mi := &file_journal_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11545,7 +11688,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[120]
+	mi := &file_journal_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11558,7 +11701,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{120}
+	return file_journal_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -11621,7 +11764,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[121]
+	mi := &file_journal_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11633,7 +11776,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[121]
+	mi := &file_journal_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11646,7 +11789,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{121}
+	return file_journal_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -11675,7 +11818,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[122]
+	mi := &file_journal_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11687,7 +11830,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[122]
+	mi := &file_journal_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11700,7 +11843,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{122}
+	return file_journal_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -11741,7 +11884,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[123]
+	mi := &file_journal_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11753,7 +11896,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[123]
+	mi := &file_journal_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11766,7 +11909,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{123}
+	return file_journal_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -11835,7 +11978,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[124]
+	mi := &file_journal_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11847,7 +11990,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[124]
+	mi := &file_journal_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11860,7 +12003,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{124}
+	return file_journal_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -11890,7 +12033,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[125]
+	mi := &file_journal_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11902,7 +12045,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[125]
+	mi := &file_journal_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11915,7 +12058,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{125}
+	return file_journal_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -11959,7 +12102,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[126]
+	mi := &file_journal_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11971,7 +12114,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[126]
+	mi := &file_journal_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11984,7 +12127,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{126}
+	return file_journal_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -12028,7 +12171,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[127]
+	mi := &file_journal_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12040,7 +12183,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[127]
+	mi := &file_journal_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12053,7 +12196,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{127}
+	return file_journal_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -12095,7 +12238,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[128]
+	mi := &file_journal_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12107,7 +12250,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[128]
+	mi := &file_journal_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12120,7 +12263,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{128}
+	return file_journal_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -12148,7 +12291,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[129]
+	mi := &file_journal_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12160,7 +12303,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[129]
+	mi := &file_journal_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12173,7 +12316,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{129}
+	return file_journal_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -12203,7 +12346,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[130]
+	mi := &file_journal_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12215,7 +12358,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[130]
+	mi := &file_journal_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12228,7 +12371,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{130}
+	return file_journal_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -12282,7 +12425,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[131]
+	mi := &file_journal_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12294,7 +12437,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[131]
+	mi := &file_journal_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12307,7 +12450,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{131}
+	return file_journal_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -12369,7 +12512,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
 	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\x12&\n" +
-	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xc68\n" +
+	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\x9b9\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -12491,7 +12634,8 @@ const file_journal_proto_rawDesc = "" +
 	"\rresend_notice\x18{ \x01(\v2\x1d.netbank.journal.ResendNoticeH\x00R\fresendNotice\x12J\n" +
 	"\x0fresume_webhooks\x18| \x01(\v2\x1f.netbank.journal.ResumeWebhooksH\x00R\x0eresumeWebhooks\x12K\n" +
 	"\x0frehash_password\x18\x82\x01 \x01(\v2\x1f.netbank.journal.RehashPasswordH\x00R\x0erehashPassword\x12P\n" +
-	"\x12sign_in_by_passkey\x18\x84\x01 \x01(\v2 .netbank.journal.SignInByPasskeyH\x00R\x0fsignInByPasskeyB\x06\n" +
+	"\x12sign_in_by_passkey\x18\x84\x01 \x01(\v2 .netbank.journal.SignInByPasskeyH\x00R\x0fsignInByPasskey\x12S\n" +
+	"\x13sign_in_by_provider\x18\x8e\x02 \x01(\v2!.netbank.journal.SignInByProviderH\x00R\x10signInByProviderB\x06\n" +
 	"\x04body\"\xe9\x05\n" +
 	"\n" +
 	"PutPartner\x12\x0e\n" +
@@ -12522,7 +12666,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x06beside\x18\x06 \x01(\bR\x06beside\"9\n" +
 	"\x05Money\x12\x14\n" +
 	"\x05minor\x18\x01 \x01(\x03R\x05minor\x12\x1a\n" +
-	"\bcurrency\x18\x02 \x01(\tR\bcurrency\"\xdc\x04\n" +
+	"\bcurrency\x18\x02 \x01(\tR\bcurrency\"\x91\x05\n" +
 	"\vPutCustomer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12'\n" +
@@ -12544,7 +12688,8 @@ const file_journal_proto_rawDesc = "" +
 	"\vreset_phone\x18\x18 \x01(\bR\n" +
 	"resetPhone\x12!\n" +
 	"\tunchanged\x18\x19 \x01(\rH\x00R\tunchanged\x88\x01\x01\x12/\n" +
-	"\x04line\x18\x1a \x01(\v2\x1b.netbank.journal.ImportLineR\x04lineB\f\n" +
+	"\x04line\x18\x1a \x01(\v2\x1b.netbank.journal.ImportLineR\x04line\x123\n" +
+	"\asign_in\x18\x1b \x01(\x0e2\x1a.netbank.journal.SignInWayR\x06signInB\f\n" +
 	"\n" +
 	"_unchanged\"\xd0\x02\n" +
 	"\n" +
@@ -12808,7 +12953,7 @@ const file_journal_proto_rawDesc = "" +
 	"\asent_ms\x18\x05 \x01(\x03R\x06sentMs\x12\"\n" +
 	"\rfirst_sent_ms\x18\x06 \x01(\x03R\vfirstSentMs\",\n" +
 	"\x0eUnlockPassword\x12\x1a\n" +
-	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\"\xc3\x01\n" +
+	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\"\xe4\x01\n" +
 	"\x06Freeze\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x1e\n" +
@@ -12817,7 +12962,9 @@ const file_journal_proto_rawDesc = "" +
 	"credential\x12\x1b\n" +
 	"\ttotp_step\x18\x04 \x01(\x03R\btotpStep\x12\x18\n" +
 	"\achecked\x18\x05 \x01(\fR\achecked\x12!\n" +
-	"\fknown_device\x18\x06 \x01(\bR\vknownDevice\"q\n" +
+	"\fknown_device\x18\x06 \x01(\bR\vknownDevice\x12\x1f\n" +
+	"\vby_provider\x18\a \x01(\bR\n" +
+	"byProvider\"q\n" +
 	"\x0eRehashPassword\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x1a\n" +
 	"\breplaces\x18\x02 \x01(\fR\breplaces\x12'\n" +
@@ -13017,7 +13164,7 @@ const file_journal_proto_rawDesc = "" +
 	"public_key\x18\x06 \x01(\fR\tpublicKey\x12\x1d\n" +
 	"\n" +
 	"sign_count\x18\a \x01(\rR\tsignCount\x12\x12\n" +
-	"\x04name\x18\b \x01(\tR\x04name\"\xac\x02\n" +
+	"\x04name\x18\b \x01(\tR\x04name\"\xd5\x02\n" +
 	"\x0fSignInByPasskey\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x1e\n" +
 	"\n" +
@@ -13033,7 +13180,11 @@ const file_journal_proto_rawDesc = "" +
 	"\vafter_epoch\x18\t \x01(\x04R\n" +
 	"afterEpoch\x12\x16\n" +
 	"\x06synced\x18\n" +
-	" \x01(\bR\x06synced\"\xb6\x01\n" +
+	" \x01(\bR\x06synced\x12'\n" +
+	"\x0fbeside_provider\x18\v \x01(\bR\x0ebesideProvider\"K\n" +
+	"\x10SignInByProvider\x12\x1a\n" +
+	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x1b\n" +
+	"\tissued_ms\x18\x02 \x01(\x03R\bissuedMs\"\xb6\x01\n" +
 	"\vDropPasskey\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x18\n" +
@@ -13403,7 +13554,11 @@ const file_journal_proto_rawDesc = "" +
 	"\rWebhookEvents\x12\x1e\n" +
 	"\x1aWEBHOOK_EVENTS_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12WEBHOOK_EVENTS_ALL\x10\x01\x12\x18\n" +
-	"\x14WEBHOOK_EVENTS_FINAL\x10\x02*X\n" +
+	"\x14WEBHOOK_EVENTS_FINAL\x10\x02*\\\n" +
+	"\tSignInWay\x12\x1b\n" +
+	"\x17SIGN_IN_WAY_UNSPECIFIED\x10\x00\x12\x18\n" +
+	"\x14SIGN_IN_WAY_PASSWORD\x10\x01\x12\x18\n" +
+	"\x14SIGN_IN_WAY_PROVIDER\x10\x02*X\n" +
 	"\x06Person\x12\x16\n" +
 	"\x12PERSON_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fPERSON_UNSTATED\x10\x01\x12\x0f\n" +
@@ -13460,316 +13615,320 @@ func file_journal_proto_rawDescGZIP() []byte {
 	return file_journal_proto_rawDescData
 }
 
-var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 132)
+var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 133)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
-	(Person)(0),                     // 1: netbank.journal.Person
-	(Factor)(0),                     // 2: netbank.journal.Factor
-	(Outcome)(0),                    // 3: netbank.journal.Outcome
-	(Source)(0),                     // 4: netbank.journal.Source
-	(Delivery)(0),                   // 5: netbank.journal.Delivery
-	(Role)(0),                       // 6: netbank.journal.Role
-	(Lever)(0),                      // 7: netbank.journal.Lever
-	(Secret)(0),                     // 8: netbank.journal.Secret
-	(*Batch)(nil),                   // 9: netbank.journal.Batch
-	(*Command)(nil),                 // 10: netbank.journal.Command
-	(*PutPartner)(nil),              // 11: netbank.journal.PutPartner
-	(*LockPartner)(nil),             // 12: netbank.journal.LockPartner
-	(*Money)(nil),                   // 13: netbank.journal.Money
-	(*PutCustomer)(nil),             // 14: netbank.journal.PutCustomer
-	(*ImportLine)(nil),              // 15: netbank.journal.ImportLine
-	(*ImportHistory)(nil),           // 16: netbank.journal.ImportHistory
-	(*FieldRevision)(nil),           // 17: netbank.journal.FieldRevision
-	(*FormerCredential)(nil),        // 18: netbank.journal.FormerCredential
-	(*AllowWidening)(nil),           // 19: netbank.journal.AllowWidening
-	(*WidenedRecord)(nil),           // 20: netbank.journal.WidenedRecord
-	(*ListWidenings)(nil),           // 21: netbank.journal.ListWidenings
-	(*ListedChange)(nil),            // 22: netbank.journal.ListedChange
-	(*ListDecision)(nil),            // 23: netbank.journal.ListDecision
-	(*Account)(nil),                 // 24: netbank.journal.Account
-	(*PutKey)(nil),                  // 25: netbank.journal.PutKey
-	(*KeepKey)(nil),                 // 26: netbank.journal.KeepKey
-	(*CreatePayment)(nil),           // 27: netbank.journal.CreatePayment
-	(*CancelPayment)(nil),           // 28: netbank.journal.CancelPayment
-	(*Deny)(nil),                    // 29: netbank.journal.Deny
-	(*Authorise)(nil),               // 30: netbank.journal.Authorise
-	(*Proof)(nil),                   // 31: netbank.journal.Proof
-	(*NotSent)(nil),                 // 32: netbank.journal.NotSent
-	(*Settle)(nil),                  // 33: netbank.journal.Settle
-	(*RecordAnswer)(nil),            // 34: netbank.journal.RecordAnswer
-	(*Recheck)(nil),                 // 35: netbank.journal.Recheck
-	(*MarkInDoubt)(nil),             // 36: netbank.journal.MarkInDoubt
-	(*BeginReversal)(nil),           // 37: netbank.journal.BeginReversal
-	(*Reversed)(nil),                // 38: netbank.journal.Reversed
-	(*Expire)(nil),                  // 39: netbank.journal.Expire
-	(*Attempt)(nil),                 // 40: netbank.journal.Attempt
-	(*NoteFailures)(nil),            // 41: netbank.journal.NoteFailures
-	(*NoticesSent)(nil),             // 42: netbank.journal.NoticesSent
-	(*FactorPassed)(nil),            // 43: netbank.journal.FactorPassed
-	(*SignIn)(nil),                  // 44: netbank.journal.SignIn
-	(*ChangePassword)(nil),          // 45: netbank.journal.ChangePassword
-	(*ResetPassword)(nil),           // 46: netbank.journal.ResetPassword
-	(*IssueResetCode)(nil),          // 47: netbank.journal.IssueResetCode
-	(*ResetGuard)(nil),              // 48: netbank.journal.ResetGuard
-	(*UnlockPassword)(nil),          // 49: netbank.journal.UnlockPassword
-	(*Freeze)(nil),                  // 50: netbank.journal.Freeze
-	(*RehashPassword)(nil),          // 51: netbank.journal.RehashPassword
-	(*EndSession)(nil),              // 52: netbank.journal.EndSession
-	(*Unlock)(nil),                  // 53: netbank.journal.Unlock
-	(*OutboxDone)(nil),              // 54: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),            // 55: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),          // 56: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),                   // 57: netbank.journal.Prune
-	(*Contradiction)(nil),           // 58: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),               // 59: netbank.journal.BumpEpoch
-	(*RaiseReferenceRange)(nil),     // 60: netbank.journal.RaiseReferenceRange
-	(*PutAuthority)(nil),            // 61: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),               // 62: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),           // 63: netbank.journal.DropAuthority
-	(*PutToken)(nil),                // 64: netbank.journal.PutToken
-	(*Enrol)(nil),                   // 65: netbank.journal.Enrol
-	(*PutNode)(nil),                 // 66: netbank.journal.PutNode
-	(*RemoveNode)(nil),              // 67: netbank.journal.RemoveNode
-	(*PutWish)(nil),                 // 68: netbank.journal.PutWish
-	(*ApproveWish)(nil),             // 69: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),             // 70: netbank.journal.LapseWishes
-	(*DrainNode)(nil),               // 71: netbank.journal.DrainNode
-	(*Note)(nil),                    // 72: netbank.journal.Note
-	(*AddOperator)(nil),             // 73: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),          // 74: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),         // 75: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),           // 76: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),        // 77: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),              // 78: netbank.journal.NoteBackup
-	(*NoteArchive)(nil),             // 79: netbank.journal.NoteArchive
-	(*Arrive)(nil),                  // 80: netbank.journal.Arrive
-	(*Enter)(nil),                   // 81: netbank.journal.Enter
-	(*MoveLine)(nil),                // 82: netbank.journal.MoveLine
-	(*MoveLane)(nil),                // 83: netbank.journal.MoveLane
-	(*FindLimit)(nil),               // 84: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),       // 85: netbank.journal.RecordCoreProfile
-	(*RecordSeats)(nil),             // 86: netbank.journal.RecordSeats
-	(*PutPolicy)(nil),               // 87: netbank.journal.PutPolicy
-	(*Weight)(nil),                  // 88: netbank.journal.Weight
-	(*SendCode)(nil),                // 89: netbank.journal.SendCode
-	(*PutPasskey)(nil),              // 90: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),         // 91: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),             // 92: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),            // 93: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),         // 94: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil),     // 95: netbank.journal.CloseContradictions
-	(*CloseManyContradictions)(nil), // 96: netbank.journal.CloseManyContradictions
-	(*ReleaseHold)(nil),             // 97: netbank.journal.ReleaseHold
-	(*ResolveLost)(nil),             // 98: netbank.journal.ResolveLost
-	(*LostPayment)(nil),             // 99: netbank.journal.LostPayment
-	(*Coverage)(nil),                // 100: netbank.journal.Coverage
-	(*ListDifferences)(nil),         // 101: netbank.journal.ListDifferences
-	(*Difference)(nil),              // 102: netbank.journal.Difference
-	(*Reconciled)(nil),              // 103: netbank.journal.Reconciled
-	(*Resolve)(nil),                 // 104: netbank.journal.Resolve
-	(*ApproveResolution)(nil),       // 105: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),           // 106: netbank.journal.BlockCustomer
-	(*BlockList)(nil),               // 107: netbank.journal.BlockList
-	(*ListedBlock)(nil),             // 108: netbank.journal.ListedBlock
-	(*RemoveCustomer)(nil),          // 109: netbank.journal.RemoveCustomer
-	(*ReadmitCustomer)(nil),         // 110: netbank.journal.ReadmitCustomer
-	(*RecoverCustomer)(nil),         // 111: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 112: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 113: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 114: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 115: netbank.journal.ConsentMandate
-	(*AllowImport)(nil),             // 116: netbank.journal.AllowImport
-	(*ImportMandates)(nil),          // 117: netbank.journal.ImportMandates
-	(*Agreement)(nil),               // 118: netbank.journal.Agreement
-	(*ActivateMandate)(nil),         // 119: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 120: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 121: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 122: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 123: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 124: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 125: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 126: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 127: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 128: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 129: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 130: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 131: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 132: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 133: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 134: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 135: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 136: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 137: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 138: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 139: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 140: netbank.journal.RecordMinute
+	(SignInWay)(0),                  // 1: netbank.journal.SignInWay
+	(Person)(0),                     // 2: netbank.journal.Person
+	(Factor)(0),                     // 3: netbank.journal.Factor
+	(Outcome)(0),                    // 4: netbank.journal.Outcome
+	(Source)(0),                     // 5: netbank.journal.Source
+	(Delivery)(0),                   // 6: netbank.journal.Delivery
+	(Role)(0),                       // 7: netbank.journal.Role
+	(Lever)(0),                      // 8: netbank.journal.Lever
+	(Secret)(0),                     // 9: netbank.journal.Secret
+	(*Batch)(nil),                   // 10: netbank.journal.Batch
+	(*Command)(nil),                 // 11: netbank.journal.Command
+	(*PutPartner)(nil),              // 12: netbank.journal.PutPartner
+	(*LockPartner)(nil),             // 13: netbank.journal.LockPartner
+	(*Money)(nil),                   // 14: netbank.journal.Money
+	(*PutCustomer)(nil),             // 15: netbank.journal.PutCustomer
+	(*ImportLine)(nil),              // 16: netbank.journal.ImportLine
+	(*ImportHistory)(nil),           // 17: netbank.journal.ImportHistory
+	(*FieldRevision)(nil),           // 18: netbank.journal.FieldRevision
+	(*FormerCredential)(nil),        // 19: netbank.journal.FormerCredential
+	(*AllowWidening)(nil),           // 20: netbank.journal.AllowWidening
+	(*WidenedRecord)(nil),           // 21: netbank.journal.WidenedRecord
+	(*ListWidenings)(nil),           // 22: netbank.journal.ListWidenings
+	(*ListedChange)(nil),            // 23: netbank.journal.ListedChange
+	(*ListDecision)(nil),            // 24: netbank.journal.ListDecision
+	(*Account)(nil),                 // 25: netbank.journal.Account
+	(*PutKey)(nil),                  // 26: netbank.journal.PutKey
+	(*KeepKey)(nil),                 // 27: netbank.journal.KeepKey
+	(*CreatePayment)(nil),           // 28: netbank.journal.CreatePayment
+	(*CancelPayment)(nil),           // 29: netbank.journal.CancelPayment
+	(*Deny)(nil),                    // 30: netbank.journal.Deny
+	(*Authorise)(nil),               // 31: netbank.journal.Authorise
+	(*Proof)(nil),                   // 32: netbank.journal.Proof
+	(*NotSent)(nil),                 // 33: netbank.journal.NotSent
+	(*Settle)(nil),                  // 34: netbank.journal.Settle
+	(*RecordAnswer)(nil),            // 35: netbank.journal.RecordAnswer
+	(*Recheck)(nil),                 // 36: netbank.journal.Recheck
+	(*MarkInDoubt)(nil),             // 37: netbank.journal.MarkInDoubt
+	(*BeginReversal)(nil),           // 38: netbank.journal.BeginReversal
+	(*Reversed)(nil),                // 39: netbank.journal.Reversed
+	(*Expire)(nil),                  // 40: netbank.journal.Expire
+	(*Attempt)(nil),                 // 41: netbank.journal.Attempt
+	(*NoteFailures)(nil),            // 42: netbank.journal.NoteFailures
+	(*NoticesSent)(nil),             // 43: netbank.journal.NoticesSent
+	(*FactorPassed)(nil),            // 44: netbank.journal.FactorPassed
+	(*SignIn)(nil),                  // 45: netbank.journal.SignIn
+	(*ChangePassword)(nil),          // 46: netbank.journal.ChangePassword
+	(*ResetPassword)(nil),           // 47: netbank.journal.ResetPassword
+	(*IssueResetCode)(nil),          // 48: netbank.journal.IssueResetCode
+	(*ResetGuard)(nil),              // 49: netbank.journal.ResetGuard
+	(*UnlockPassword)(nil),          // 50: netbank.journal.UnlockPassword
+	(*Freeze)(nil),                  // 51: netbank.journal.Freeze
+	(*RehashPassword)(nil),          // 52: netbank.journal.RehashPassword
+	(*EndSession)(nil),              // 53: netbank.journal.EndSession
+	(*Unlock)(nil),                  // 54: netbank.journal.Unlock
+	(*OutboxDone)(nil),              // 55: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),            // 56: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),          // 57: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),                   // 58: netbank.journal.Prune
+	(*Contradiction)(nil),           // 59: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),               // 60: netbank.journal.BumpEpoch
+	(*RaiseReferenceRange)(nil),     // 61: netbank.journal.RaiseReferenceRange
+	(*PutAuthority)(nil),            // 62: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),               // 63: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),           // 64: netbank.journal.DropAuthority
+	(*PutToken)(nil),                // 65: netbank.journal.PutToken
+	(*Enrol)(nil),                   // 66: netbank.journal.Enrol
+	(*PutNode)(nil),                 // 67: netbank.journal.PutNode
+	(*RemoveNode)(nil),              // 68: netbank.journal.RemoveNode
+	(*PutWish)(nil),                 // 69: netbank.journal.PutWish
+	(*ApproveWish)(nil),             // 70: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),             // 71: netbank.journal.LapseWishes
+	(*DrainNode)(nil),               // 72: netbank.journal.DrainNode
+	(*Note)(nil),                    // 73: netbank.journal.Note
+	(*AddOperator)(nil),             // 74: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),          // 75: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),         // 76: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),           // 77: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),        // 78: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),              // 79: netbank.journal.NoteBackup
+	(*NoteArchive)(nil),             // 80: netbank.journal.NoteArchive
+	(*Arrive)(nil),                  // 81: netbank.journal.Arrive
+	(*Enter)(nil),                   // 82: netbank.journal.Enter
+	(*MoveLine)(nil),                // 83: netbank.journal.MoveLine
+	(*MoveLane)(nil),                // 84: netbank.journal.MoveLane
+	(*FindLimit)(nil),               // 85: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),       // 86: netbank.journal.RecordCoreProfile
+	(*RecordSeats)(nil),             // 87: netbank.journal.RecordSeats
+	(*PutPolicy)(nil),               // 88: netbank.journal.PutPolicy
+	(*Weight)(nil),                  // 89: netbank.journal.Weight
+	(*SendCode)(nil),                // 90: netbank.journal.SendCode
+	(*PutPasskey)(nil),              // 91: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),         // 92: netbank.journal.SignInByPasskey
+	(*SignInByProvider)(nil),        // 93: netbank.journal.SignInByProvider
+	(*DropPasskey)(nil),             // 94: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),            // 95: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),         // 96: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil),     // 97: netbank.journal.CloseContradictions
+	(*CloseManyContradictions)(nil), // 98: netbank.journal.CloseManyContradictions
+	(*ReleaseHold)(nil),             // 99: netbank.journal.ReleaseHold
+	(*ResolveLost)(nil),             // 100: netbank.journal.ResolveLost
+	(*LostPayment)(nil),             // 101: netbank.journal.LostPayment
+	(*Coverage)(nil),                // 102: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 103: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 104: netbank.journal.Difference
+	(*Reconciled)(nil),              // 105: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 106: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 107: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 108: netbank.journal.BlockCustomer
+	(*BlockList)(nil),               // 109: netbank.journal.BlockList
+	(*ListedBlock)(nil),             // 110: netbank.journal.ListedBlock
+	(*RemoveCustomer)(nil),          // 111: netbank.journal.RemoveCustomer
+	(*ReadmitCustomer)(nil),         // 112: netbank.journal.ReadmitCustomer
+	(*RecoverCustomer)(nil),         // 113: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 114: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 115: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 116: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 117: netbank.journal.ConsentMandate
+	(*AllowImport)(nil),             // 118: netbank.journal.AllowImport
+	(*ImportMandates)(nil),          // 119: netbank.journal.ImportMandates
+	(*Agreement)(nil),               // 120: netbank.journal.Agreement
+	(*ActivateMandate)(nil),         // 121: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 122: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 123: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 124: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 125: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 126: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 127: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 128: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 129: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 130: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 131: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 132: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 133: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 134: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 135: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 136: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 137: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 138: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 139: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 140: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 141: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 142: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
-	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
-	11,  // 1: netbank.journal.Command.put_partner:type_name -> netbank.journal.PutPartner
-	12,  // 2: netbank.journal.Command.lock_partner:type_name -> netbank.journal.LockPartner
-	14,  // 3: netbank.journal.Command.put_customer:type_name -> netbank.journal.PutCustomer
-	25,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
-	26,  // 5: netbank.journal.Command.keep_key:type_name -> netbank.journal.KeepKey
-	27,  // 6: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
-	28,  // 7: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
-	30,  // 8: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
-	32,  // 9: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
-	33,  // 10: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
-	36,  // 11: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
-	37,  // 12: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
-	38,  // 13: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
-	39,  // 14: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
-	40,  // 15: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
-	41,  // 16: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
-	42,  // 17: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
-	44,  // 18: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	52,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	53,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	54,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	57,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	58,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	59,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
-	60,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
-	43,  // 26: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	61,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	62,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	63,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	64,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	65,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	66,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	67,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	68,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	69,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	70,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	71,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	72,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	73,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	74,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	75,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	76,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	77,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	80,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	81,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	85,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	86,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
-	82,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	84,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	89,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	90,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	92,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	93,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	94,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	46,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
-	47,  // 56: netbank.journal.Command.issue_reset_code:type_name -> netbank.journal.IssueResetCode
-	49,  // 57: netbank.journal.Command.unlock_password:type_name -> netbank.journal.UnlockPassword
-	50,  // 58: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
-	45,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	87,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	95,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	106, // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	111, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	109, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
-	110, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
-	112, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	34,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	35,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	101, // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	103, // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	97,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	98,  // 72: netbank.journal.Command.resolve_lost:type_name -> netbank.journal.ResolveLost
-	29,  // 73: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
-	96,  // 74: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	104, // 75: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	105, // 76: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	113, // 77: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	115, // 78: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	119, // 79: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	116, // 80: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
-	19,  // 81: netbank.journal.Command.allow_widening:type_name -> netbank.journal.AllowWidening
-	21,  // 82: netbank.journal.Command.list_widenings:type_name -> netbank.journal.ListWidenings
-	117, // 83: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
-	120, // 84: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	121, // 85: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	122, // 86: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	123, // 87: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	124, // 88: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	126, // 89: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	137, // 90: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	138, // 91: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	140, // 92: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	128, // 93: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	129, // 94: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	130, // 95: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	131, // 96: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	132, // 97: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	134, // 98: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	135, // 99: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	136, // 100: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	78,  // 101: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	79,  // 102: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	55,  // 103: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	56,  // 104: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	51,  // 105: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	91,  // 106: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 107: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 108: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 109: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
-	24,  // 110: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 111: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	15,  // 112: netbank.journal.PutCustomer.line:type_name -> netbank.journal.ImportLine
-	18,  // 113: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
-	1,   // 114: netbank.journal.ImportHistory.person:type_name -> netbank.journal.Person
-	17,  // 115: netbank.journal.ImportHistory.fields:type_name -> netbank.journal.FieldRevision
-	8,   // 116: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
-	20,  // 117: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
-	22,  // 118: netbank.journal.ListWidenings.changes:type_name -> netbank.journal.ListedChange
-	2,   // 119: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
-	2,   // 120: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 121: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 122: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 123: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 124: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 125: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	40,  // 126: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	2,   // 127: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	91,  // 128: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	2,   // 129: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
-	31,  // 130: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
-	5,   // 131: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 132: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 133: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 134: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 135: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 136: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	83,  // 137: netbank.journal.MoveLine.lanes:type_name -> netbank.journal.MoveLane
-	88,  // 138: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	31,  // 139: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	31,  // 140: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	31,  // 141: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	102, // 142: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
-	102, // 143: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	102, // 144: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
-	100, // 145: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	108, // 146: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
-	8,   // 147: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	27,  // 148: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	114, // 149: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	31,  // 150: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	118, // 151: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
-	31,  // 152: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	125, // 153: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	88,  // 154: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	127, // 155: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	127, // 156: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	133, // 157: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	139, // 158: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	159, // [159:159] is the sub-list for method output_type
-	159, // [159:159] is the sub-list for method input_type
-	159, // [159:159] is the sub-list for extension type_name
-	159, // [159:159] is the sub-list for extension extendee
-	0,   // [0:159] is the sub-list for field type_name
+	11,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
+	12,  // 1: netbank.journal.Command.put_partner:type_name -> netbank.journal.PutPartner
+	13,  // 2: netbank.journal.Command.lock_partner:type_name -> netbank.journal.LockPartner
+	15,  // 3: netbank.journal.Command.put_customer:type_name -> netbank.journal.PutCustomer
+	26,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
+	27,  // 5: netbank.journal.Command.keep_key:type_name -> netbank.journal.KeepKey
+	28,  // 6: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
+	29,  // 7: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
+	31,  // 8: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
+	33,  // 9: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
+	34,  // 10: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
+	37,  // 11: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
+	38,  // 12: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
+	39,  // 13: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
+	40,  // 14: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
+	41,  // 15: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
+	42,  // 16: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
+	43,  // 17: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
+	45,  // 18: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
+	53,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	54,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	55,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	58,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	59,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	60,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	61,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
+	44,  // 26: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
+	62,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	63,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	64,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	65,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	66,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	67,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	68,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	69,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	70,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	71,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	72,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	73,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	74,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	75,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	76,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	77,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	78,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	81,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	82,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	86,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	87,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
+	83,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	85,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	90,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	91,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	94,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	95,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	96,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	47,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
+	48,  // 56: netbank.journal.Command.issue_reset_code:type_name -> netbank.journal.IssueResetCode
+	50,  // 57: netbank.journal.Command.unlock_password:type_name -> netbank.journal.UnlockPassword
+	51,  // 58: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	46,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	88,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	97,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	108, // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	113, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	111, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
+	112, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
+	114, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	35,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	36,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	103, // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	105, // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	99,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	100, // 72: netbank.journal.Command.resolve_lost:type_name -> netbank.journal.ResolveLost
+	30,  // 73: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
+	98,  // 74: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	106, // 75: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	107, // 76: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	115, // 77: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	117, // 78: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	121, // 79: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	118, // 80: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
+	20,  // 81: netbank.journal.Command.allow_widening:type_name -> netbank.journal.AllowWidening
+	22,  // 82: netbank.journal.Command.list_widenings:type_name -> netbank.journal.ListWidenings
+	119, // 83: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
+	122, // 84: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	123, // 85: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	124, // 86: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	125, // 87: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	126, // 88: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	128, // 89: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	139, // 90: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	140, // 91: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	142, // 92: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	130, // 93: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	131, // 94: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	132, // 95: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	133, // 96: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	134, // 97: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	136, // 98: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	137, // 99: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	138, // 100: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	79,  // 101: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	80,  // 102: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	56,  // 103: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	57,  // 104: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	52,  // 105: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	92,  // 106: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	93,  // 107: netbank.journal.Command.sign_in_by_provider:type_name -> netbank.journal.SignInByProvider
+	14,  // 108: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 109: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	16,  // 110: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
+	25,  // 111: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	2,   // 112: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	16,  // 113: netbank.journal.PutCustomer.line:type_name -> netbank.journal.ImportLine
+	1,   // 114: netbank.journal.PutCustomer.sign_in:type_name -> netbank.journal.SignInWay
+	19,  // 115: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
+	2,   // 116: netbank.journal.ImportHistory.person:type_name -> netbank.journal.Person
+	18,  // 117: netbank.journal.ImportHistory.fields:type_name -> netbank.journal.FieldRevision
+	9,   // 118: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
+	21,  // 119: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
+	23,  // 120: netbank.journal.ListWidenings.changes:type_name -> netbank.journal.ListedChange
+	3,   // 121: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
+	3,   // 122: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	3,   // 123: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	4,   // 124: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	5,   // 125: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	5,   // 126: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	3,   // 127: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	41,  // 128: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	3,   // 129: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	92,  // 130: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	3,   // 131: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
+	32,  // 132: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
+	6,   // 133: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	4,   // 134: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	7,   // 135: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	7,   // 136: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	8,   // 137: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	8,   // 138: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	84,  // 139: netbank.journal.MoveLine.lanes:type_name -> netbank.journal.MoveLane
+	89,  // 140: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	32,  // 141: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	32,  // 142: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	32,  // 143: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	104, // 144: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
+	104, // 145: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	104, // 146: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
+	102, // 147: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	110, // 148: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
+	9,   // 149: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	28,  // 150: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	116, // 151: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	32,  // 152: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	120, // 153: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
+	32,  // 154: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	127, // 155: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	89,  // 156: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	129, // 157: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	129, // 158: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	135, // 159: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	141, // 160: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	161, // [161:161] is the sub-list for method output_type
+	161, // [161:161] is the sub-list for method input_type
+	161, // [161:161] is the sub-list for extension type_name
+	161, // [161:161] is the sub-list for extension extendee
+	0,   // [0:161] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -13884,18 +14043,19 @@ func file_journal_proto_init() {
 		(*Command_ResumeWebhooks)(nil),
 		(*Command_RehashPassword)(nil),
 		(*Command_SignInByPasskey)(nil),
+		(*Command_SignInByProvider)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
 	file_journal_proto_msgTypes[73].OneofWrappers = []any{}
 	file_journal_proto_msgTypes[78].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[115].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[116].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
-			NumEnums:      9,
-			NumMessages:   132,
+			NumEnums:      10,
+			NumMessages:   133,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

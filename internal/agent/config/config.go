@@ -93,6 +93,7 @@ type Config struct {
 	ArchiveFlags
 
 	SecondFactors
+	IdentityProvider
 
 	BankName string `help:"Name of the bank on all pages, in messages and in reports." default:"netbank" group:"Name and appearance:"`
 	Branding `embed:"" group:"Name and appearance:"`
