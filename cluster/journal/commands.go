@@ -67,7 +67,7 @@ var commandTable = indexByBody(
 	row((*Command).GetResetPassword, (*Machine).resetPassword, VersionSecurity, resetNeeds, ofCustomer),
 	row((*Command).GetIssueResetCode, (*Machine).issueSupportCode, VersionDecisions, needsNothing, ofCustomer),
 	row((*Command).GetUnlockPassword, (*Machine).unlockPassword, VersionDecisions, needsNothing, ofCustomer),
-	row((*Command).GetFreeze, (*Machine).freeze, VersionSecurity, needsNothing, ofCustomer),
+	row((*Command).GetFreeze, (*Machine).freeze, VersionSecurity, freezeNeeds, ofCustomer),
 	row((*Command).GetRehashPassword, (*Machine).rehashPassword, VersionSignIn, needsNothing, noSubject),
 	row((*Command).GetNoticesSent, (*Machine).noticesSent, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetSendCode, (*Machine).sendCode, Version, sendCodeNeeds, ofCustomer),

@@ -35,7 +35,9 @@ func (b Block) withFreeze(at Millis, reason string) Block {
 // A second freeze changes nothing, so that repeating it cannot fill the list or the audit log.
 func (m *Machine) freeze(c *command.Freeze, out *Result) {
 	bySession := c.GetSessionEpoch() != 0
-	if ways := bit(bySession) + bit(len(c.GetCredential()) > 0) + bit(c.GetTotpStep() != 0); ways > 1 || !bySession && len(c.GetChecked()) != sha256.Size {
+	ways := bit(bySession) + bit(c.GetByProvider()) + bit(len(c.GetCredential()) > 0) + bit(c.GetTotpStep() != 0)
+	lacksDigest := !bySession && !c.GetByProvider() && len(c.GetChecked()) != sha256.Size
+	if ways > 1 || lacksDigest {
 		out.Verdict = BadCommand
 		return
 	}
@@ -82,6 +84,10 @@ func (m *Machine) mayFreeze(r *accessRecord, c *command.Freeze) (way string, v V
 	}
 	record, _ := m.stored(r.id)
 	switch {
+	case c.ByProvider && record.ByProvider:
+		return "at the identity provider", Done
+	case c.ByProvider:
+		return "", NotAllowed
 	case c.TotpStep == 0 && record.hasPassword(c.Checked):
 		r.clear(passwordLane(c.KnownDevice))
 		return "with the password", Done

@@ -12,7 +12,7 @@ const ChallengeFor = 10 * minute
 
 // signInByPasskey starts a session for an assertion that a node has verified. No attempt precedes it: a signature cannot be
 // guessed, and counting failures would let anybody lock a customer out. Wrong passwords do not keep a passkey out, but a
-// lock on second factors does.
+// lock on second factors does. NotAllowed means that the customer must sign in at the identity provider.
 func (m *Machine) signInByPasskey(c *command.SignInByPasskey, out *Result) {
 	if !m.wellFormedAssertion(c) {
 		out.Verdict = BadCommand
@@ -26,6 +26,11 @@ func (m *Machine) signInByPasskey(c *command.SignInByPasskey, out *Result) {
 	f := m.factorsOf(r.id)
 	if out.Verdict = m.acceptsAssertion(r, &f, c); out.Verdict != Done {
 		m.emitSignIn(r.id, "passkey", "failed", "")
+		return
+	}
+	if !c.BesideProvider && m.signsInAtProvider(r.id) {
+		m.emitSignIn(r.id, "passkey", "refused", "provider")
+		out.Verdict = NotAllowed
 		return
 	}
 	if out.Access.Blocked || out.Access.Lanes[LaneOneTimeCode].LockedUntil(m.now) != 0 {

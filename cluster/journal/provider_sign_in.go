@@ -31,3 +31,13 @@ func (m *Machine) signInByProvider(c *command.SignInByProvider, out *Result) {
 	m.replaceSession(r)
 	out.Access = r.access()
 }
+
+// signsInAtProvider reports whether an existing customer is one of the identity provider's, within Apply. The rules for them
+// hold in batches of every version: all coordinators have known them since the first was stored.
+func (m *Machine) signsInAtProvider(id CustomerID) bool {
+	if m.newest < VersionProvider {
+		return false
+	}
+	record, _ := m.stored(id)
+	return record.ByProvider
+}

@@ -324,6 +324,13 @@ func passkeySignInNeeds(c *command.SignInByPasskey) versions {
 	return firstVersion
 }
 
+func freezeNeeds(c *command.Freeze) versions {
+	if c.GetByProvider() {
+		return knownFrom(VersionProvider)
+	}
+	return firstVersion
+}
+
 func endSessionNeeds(*command.EndSession) versions { return effectiveFrom(VersionSignIn) }
 
 func factorPassedNeeds(c *command.FactorPassed) versions {

@@ -10079,8 +10079,10 @@ type RecoverCustomer struct {
 	Operator       string                 `protobuf:"bytes,11,opt,name=operator,proto3" json:"operator,omitempty"`
 	UnblockNumber  uint64                 `protobuf:"varint,20,opt,name=unblock_number,json=unblockNumber,proto3" json:"unblock_number,omitempty"` // ends the block with this number; instead of unblock_ms
 	PhoneOnly      bool                   `protobuf:"varint,21,opt,name=phone_only,json=phoneOnly,proto3" json:"phone_only,omitempty"`             // only replaces or confirms a phone number that is in doubt. From Batch.version 25 on.
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The customer signs in at the identity provider: there is no password and no code, and the customer is left blocked.
+	ByProvider    bool `protobuf:"varint,22,opt,name=by_provider,json=byProvider,proto3" json:"by_provider,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RecoverCustomer) Reset() {
@@ -10200,6 +10202,13 @@ func (x *RecoverCustomer) GetUnblockNumber() uint64 {
 func (x *RecoverCustomer) GetPhoneOnly() bool {
 	if x != nil {
 		return x.PhoneOnly
+	}
+	return false
+}
+
+func (x *RecoverCustomer) GetByProvider() bool {
+	if x != nil {
+		return x.ByProvider
 	}
 	return false
 }
@@ -13311,7 +13320,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fReadmitCustomer\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x03 \x01(\tR\boperator\"\xba\x03\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\"\xdb\x03\n" +
 	"\x0fRecoverCustomer\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12'\n" +
@@ -13330,7 +13339,9 @@ const file_journal_proto_rawDesc = "" +
 	"\boperator\x18\v \x01(\tR\boperator\x12%\n" +
 	"\x0eunblock_number\x18\x14 \x01(\x04R\runblockNumber\x12\x1d\n" +
 	"\n" +
-	"phone_only\x18\x15 \x01(\bR\tphoneOnly\"}\n" +
+	"phone_only\x18\x15 \x01(\bR\tphoneOnly\x12\x1f\n" +
+	"\vby_provider\x18\x16 \x01(\bR\n" +
+	"byProvider\"}\n" +
 	"\x06Reseal\x12/\n" +
 	"\x06secret\x18\x01 \x01(\x0e2\x17.netbank.journal.SecretR\x06secret\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x1a\n" +

@@ -9117,6 +9117,18 @@ func (m *RecoverCustomer) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ByProvider {
+		i--
+		if m.ByProvider {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb0
+	}
 	if m.PhoneOnly {
 		i--
 		if m.PhoneOnly {
@@ -15277,6 +15289,9 @@ func (m *RecoverCustomer) SizeVT() (n int) {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.UnblockNumber))
 	}
 	if m.PhoneOnly {
+		n += 3
+	}
+	if m.ByProvider {
 		n += 3
 	}
 	n += len(m.unknownFields)
@@ -38395,6 +38410,26 @@ func (m *RecoverCustomer) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.PhoneOnly = bool(v != 0)
+		case 22:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ByProvider", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.ByProvider = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
