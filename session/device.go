@@ -26,6 +26,10 @@ type passwordTag [passwordTagSize]byte
 const passwordTagSize = 8
 
 func tagOfPassword(c *journal.Customer) passwordTag {
+	if c.ByProvider { // there is no password, but a recovery must make devices unknown all the same
+		sum := sha256.Sum256(binary.BigEndian.AppendUint64([]byte("provider"), uint64(c.Recovered)))
+		return passwordTag(sum[:passwordTagSize])
+	}
 	if len(c.RehashedFrom) == sha256.Size {
 		return passwordTag(c.RehashedFrom)
 	}
@@ -71,15 +75,21 @@ func (s *Store) Recognise(session, passkeyDevice, device []byte) (customer journ
 	if own := s.PasskeyDevice(passkeyDevice); own != nil {
 		return own.customer, own.Tier, true
 	}
+	owner, known := s.ownerOfDevice(device)
+	return owner.ID, profileOf(&owner).Tier, known
+}
+
+// ownerOfDevice returns the customer whose known device has this cookie, or the zero Customer.
+func (s *Store) ownerOfDevice(device []byte) (owner journal.Customer, known bool) {
 	d := s.openDevice(device, s.clock())
 	if d.owner == 0 {
-		return 0, 0, false
+		return journal.Customer{}, false
 	}
-	record, err := s.customer(d.owner)
-	if err != nil || !d.knows(record.ID, tagOfPassword(&record)) {
-		return 0, 0, false
+	owner, err := s.customer(d.owner)
+	if err != nil || !d.knows(owner.ID, tagOfPassword(&owner)) {
+		return journal.Customer{}, false
 	}
-	return d.owner, profileOf(&record).Tier, true
+	return owner, true
 }
 
 // knownDevice is the content of a device cookie. The zero value is an unknown device.

@@ -34,6 +34,9 @@
 // to two nodes, there are two sign-ins, and the newer one counts. A browser that has kept the older cookie is asked to
 // sign in once more. To make that rare, the pages' script does not send a second half.
 //
+// A customer of the bank's identity provider has no password here. The pages check the provider's answer. This package seals the
+// Trip, and commits SignInByProvider. A password given under such a name is wrong, at the same cost as any other.
+//
 // # Locks, and the guard against locking others out
 //
 // Five attempts in a row without a success lock a lane for 15 minutes. Passwords from known devices and from unknown

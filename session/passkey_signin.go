@@ -68,10 +68,8 @@ func (s *Store) Prompt(to Purpose, own *PasskeyDevice, device []byte) (PasskeyPr
 		return s.prompt(to, own, &Consent{})
 	}
 	own = new(PasskeyDevice)
-	if d := s.openDevice(device, s.clock()); d.owner != 0 {
-		if c, err := s.customer(d.owner); err == nil && d.knows(c.ID, tagOfPassword(&c)) && len(c.Passkeys) > 0 {
-			own.customer, own.passkeys = c.ID, c.Passkeys
-		}
+	if c, _ := s.ownerOfDevice(device); len(c.Passkeys) > 0 {
+		own.customer, own.passkeys = c.ID, c.Passkeys
 	}
 	return s.prompt(to, own, &Consent{})
 }
@@ -130,6 +128,8 @@ type Assertion struct {
 
 	key      [sha256.Size]byte // of the public key that verified it
 	password passwordTag
+
+	byProvider bool // as in the customer's record
 }
 
 // CheckAssertion verifies the browser's answer to the prompt with that token. username may be empty; it matters only if
@@ -174,7 +174,7 @@ func (s *Store) checkAssertion(to Purpose, token, assertion []byte, username str
 	if err := s.site.verify(given, challenge, key.PublicKey); err != nil {
 		return Assertion{Customer: c.ID}, fmt.Errorf("%w: %w", ErrWrong, err)
 	}
-	return Assertion{c.ID, consent, s.passkeyProof(c.ID, key, given), sha256.Sum256(key.PublicKey), tagOfPassword(&c)}, nil
+	return Assertion{c.ID, consent, s.passkeyProof(c.ID, key, given), sha256.Sum256(key.PublicKey), tagOfPassword(&c), c.ByProvider}, nil
 }
 
 // ownerOf returns the customer with the id of the prompt or, if that is 0, the one whom the handle or the user name stands for. If
@@ -201,7 +201,7 @@ func (s *Store) ownerOf(id journal.CustomerID, handle []byte, username string) (
 // browser's device cookie, and may be empty. If the assertion is about a payment, the same commit records that its
 // confirmation may wait at this node, as an attempt at a second factor does. ForgiveCode takes that back.
 //
-// Errors: ErrChallenge, ErrPasskey, ErrBlocked, ErrLocked, ErrNotUpgraded, ErrUnavailable, ErrNoKey.
+// Errors: ErrChallenge, ErrPasskey, ErrOnlyAtProvider, ErrBlocked, ErrLocked, ErrNotUpgraded, ErrUnavailable, ErrNoKey.
 func (s *Store) SignInByPasskey(a *Assertion, device []byte, deadline time.Time) (SignedIn, error) {
 	access, err := s.commitAssertion(a, deadline)
 	s.passkeyTried(a.Customer, err)
@@ -223,7 +223,9 @@ func (a *Assertion) command() *command.SignInByPasskey {
 }
 
 func (s *Store) commitAssertion(a *Assertion, deadline time.Time) (journal.Access, error) {
-	result, err := s.submit(&journal.Command{Id: commandID(), Body: &command.Command_SignInByPasskey{SignInByPasskey: a.command()}}, deadline)
+	in := a.command()
+	in.BesideProvider = a.byProvider && s.passkeysBesideProvider // older coordinators do not know the field
+	result, err := s.submit(&journal.Command{Id: commandID(), Body: &command.Command_SignInByPasskey{SignInByPasskey: in}}, deadline)
 	if err != nil {
 		return journal.Access{}, err
 	}
@@ -241,6 +243,8 @@ func (s *Store) commitAssertion(a *Assertion, deadline time.Time) (journal.Acces
 		err = ErrChallenge
 	case journal.FactorRefused, journal.NotFound:
 		err = ErrPasskey
+	case journal.NotAllowed:
+		err = ErrOnlyAtProvider
 	case journal.Locked:
 		if err = lockedUntil(&access, journal.LaneOneTimeCode); access.Blocked {
 			err = ErrBlocked

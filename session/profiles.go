@@ -135,6 +135,7 @@ func profileOf(c *journal.Customer) Profile {
 		Accounts:        c.Accounts,
 		Locale:          c.Locale,
 		PasswordChanged: c.PasswordChanged,
+		ByProvider:      c.ByProvider,
 		password:        tagOfPassword(c),
 	}
 }

@@ -61,9 +61,12 @@ func (s *Store) BeginResetByCode(from Client, username, code string, deadline ti
 
 // BeginResetByPasskey returns a sealed Reset for an assertion that was made ToReset. ResetPassword uses it up.
 //
-// Errors: ErrChallenge, ErrPasskey, ErrBlocked, ErrLocked, ErrUnavailable, ErrNoKey.
+// Errors: ErrChallenge, ErrPasskey, ErrOnlyAtProvider, ErrBlocked, ErrLocked, ErrUnavailable, ErrNoKey.
 func (s *Store) BeginResetByPasskey(a *Assertion, deadline time.Time) (token string, err error) {
 	token, err = s.beginReset(&command.ResetPassword{Customer: uint64(a.Customer), Passkey: a.command()}, ErrPasskey, deadline)
+	if a.byProvider && errors.Is(err, ErrRecoveryNeeded) {
+		err = ErrOnlyAtProvider
+	}
 	s.metrics.resetRefused(err)
 	return token, err
 }

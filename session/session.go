@@ -48,6 +48,7 @@ type Profile struct {
 	Accounts        []journal.Account
 	Locale          string         // in which the bank writes to the customer; may be empty
 	PasswordChanged journal.Millis // when the customer chose the password; 0: it is the one given by the bank
+	ByProvider      bool           // the customer signs in at the bank's identity provider, and has no password here
 
 	password   passwordTag
 	origin     origin

@@ -317,6 +317,9 @@ func (s *Store) claimed(names forms) (customer journal.Customer, against Hash, b
 
 // hashOf opens a customer's hash, or returns an error if it is unusable.
 func (s *Store) hashOf(customer *journal.Customer) (against Hash, err error) {
+	if customer.ByProvider {
+		return Hash{}, ErrWrong // like any wrong password, so that nobody learns who signs in where
+	}
 	phc, err := s.opener.Open(PasswordPurpose(customer.ID), customer.PasswordSealed)
 	if err == nil {
 		against, err = parseImported(string(phc), s.cheap)

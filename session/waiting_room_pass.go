@@ -17,6 +17,8 @@ type Pass struct {
 	In bool
 	// PasskeyOnly says that the customer was let in without a turn, which is not valid for a sign-in by password.
 	PasskeyOnly bool
+	// NoProvider says that the customer was let in without a turn, which is valid for a password, but not for the identity provider.
+	NoProvider bool
 	// Began is when the customer was let in, to the millisecond.
 	Began time.Time
 	// Since is the first visit of a waiting customer, or the last use of the pass, to the millisecond.
@@ -27,7 +29,7 @@ type Pass struct {
 
 // The content of a pass, big-endian:
 //
-//	0: waits, 1: in, 2: in with a passkey only (1) | payment (16) | since, ms (8) | began, ms (8) | from, s (4) | to, s (4)
+//	0: waits, 1: in, 2: in with a passkey only, 3: in without the provider (1) | payment (16) | since, ms (8) | began, ms (8) | from, s (4) | to, s (4)
 const passSize = 1 + 16 + 8 + 8 + 4 + 4
 
 var (
@@ -44,6 +46,8 @@ func (r *KeyRing) SealPass(p Pass) (string, error) {
 	switch {
 	case p.In && p.PasskeyOnly:
 		in = 2
+	case p.In && p.NoProvider:
+		in = 3
 	case p.In:
 		in = 1
 	}
@@ -61,10 +65,11 @@ func (r *KeyRing) OpenPass(token []byte) (p Pass, err error) {
 	memory := scratches.Get().(*scratch)
 	defer scratches.Put(memory)
 	b, err := r.open(&passKind, token, memory, r.now())
-	if err != nil || len(b) != passSize || b[0] > 2 {
+	if err != nil || len(b) != passSize || b[0] > 3 {
 		return Pass{}, ErrPass
 	}
 	p.In, p.PasskeyOnly = b[0] > 0, b[0] == 2
+	p.NoProvider = b[0] == 3
 	copy(p.Payment[:], b[1:17])
 	p.Since = time.UnixMilli(int64(binary.BigEndian.Uint64(b[17:])))
 	p.Began = time.UnixMilli(int64(binary.BigEndian.Uint64(b[25:])))

@@ -72,7 +72,14 @@ func (c *Pages) signOut(q *request) {
 	if errors.Is(err, session.ErrReplaced) { // perhaps by a thief, who is still signed in
 		why = lostSession(err)
 	}
-	c.redirectToStep(q, "signed-out", why)
+	next := q.step("signed-out")
+	if why != "" {
+		next = with(next, "why", why)
+	}
+	if q.session != nil && q.session.ByProvider {
+		next = with(next, providerParameter, "1")
+	}
+	c.redirect(q, next)
 }
 
 func (c *Pages) showSignOutFailed(q *request) {
@@ -82,8 +89,11 @@ func (c *Pages) showSignOutFailed(q *request) {
 }
 
 func (c *Pages) showSignedOut(q *request) {
+	if c.leadOnAfterProviderSignOut(q) {
+		return
+	}
 	c.locate(q, q.id())
-	t := messagePage{tone: "good", page: "signed-out"}
+	t := messagePage{tone: "good", page: "signed-out", also: c.providerSignOut(q)}
 	switch why := string(q.QueryArgs().Peek("why")); why {
 	case "replaced", "new-password":
 		t.tone, t.text, t.more = "info", "alert-"+why, []string{"signed-out-text"}

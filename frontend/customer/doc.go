@@ -23,6 +23,8 @@
 // A mandate's link takes the same way in other words (web.Site.ForMandates), and ends in mandate_consent.go instead of
 // at the core. mandates.go lists and revokes mandates, and notifier.go reports them and their debits by message.
 //
+// provider.go signs in at the bank's identity provider, instead of with a password.
+//
 // scan.go lets a phone pay what a computer shows.
 //
 // reset_password.go sets a forgotten password, and freeze.go lets customers block their own online access.

@@ -23,7 +23,10 @@ func (c *Pages) showFreeze(q *request) {
 	c.alert(q, &view.Frame, "freeze-wrong", "freeze-malformed", "freeze-locked", "freeze-address", "freeze-session", "freeze-later",
 		"freeze-unseen", "passkey-unknown", "passkey-old", "passkey-whose")
 	if s == nil {
-		view.Passkey, view.Forget = c.askPasskey(q, &view.Frame, session.ToFreeze, c.passkeyDevice(q, nil), view.Action)
+		view.Passkey, view.Forget = c.askPasskey(q, &view.Frame, session.ToFreeze, c.anyPasskeyDevice(q, nil), view.Action)
+	}
+	if c.Provider != nil {
+		view.Provider = &web.Provider{Href: "/provider?to=freeze", Down: !c.Provider.Up()}
 	}
 	c.render(q, fasthttp.StatusOK, &view)
 }
@@ -40,6 +43,11 @@ func (c *Pages) freeze(q *request) {
 		}
 		frozen, err = c.Sessions.Freeze(q.session, deadline)
 	}
+	c.answerFreeze(q, frozen, err)
+}
+
+// answerFreeze leads to the page that confirms a freeze, or that says why there is none.
+func (c *Pages) answerFreeze(q *request, frozen session.Frozen, err error) {
 	switch {
 	case err == nil && !frozen.Before:
 		c.Logger.Info("customer: a customer has frozen the online access", "customer", frozen.Customer, "reference", edge.Reference(q.RequestCtx))

@@ -54,6 +54,7 @@ var pageNames = map[string]pageName{
 	"bank-limit":        {step: "refused", why: "bank-limit"},
 	"mandates-full":     {step: "refused", why: "mandates-full"},
 	"passkey-denied":    {step: "refused", why: "passkey-denied"},
+	"provider-refused":  {step: "refused", why: "provider-refused"},
 	"sign-out-failed":   {step: "refused", why: "sign-out-failed"},
 }
 

@@ -45,6 +45,9 @@ func (c *Pages) passkeyOffer(q *request) *web.PasskeyOffer {
 		c.Sessions.RemembersPasskey(q.session, cookies.Cookie(c.passkeyCookie)) {
 		return nil
 	}
+	if !c.Sessions.PasskeySignsIn(q.session.Profile) { // the offer promises that
+		return nil
+	}
 	have, err := c.Sessions.Factors(q.session)
 	if err != nil || len(have.Passkeys) >= journal.DefaultLimits().Passkeys {
 		return nil

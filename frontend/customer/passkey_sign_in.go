@@ -49,8 +49,17 @@ func (c *Pages) rememberWay(q *request) {
 // so that a node that is not upgraded yet answers with a page that leads on.
 func (q *request) hasAssertion() bool { return q.PostArgs().Has("challenge") }
 
-// passkeyDevice returns what the browser is known as, or nil. If somebody else is signed in, it is not known.
+// passkeyDevice is anyPasskeyDevice, if the passkeys of that customer sign in.
 func (c *Pages) passkeyDevice(q *request, s *session.Session) *session.PasskeyDevice {
+	own := c.anyPasskeyDevice(q, s)
+	if own == nil || !c.Sessions.PasskeySignsIn(&own.Profile) {
+		return nil
+	}
+	return own
+}
+
+// anyPasskeyDevice returns what the browser is known as, or nil. If somebody else is signed in, it is not known.
+func (c *Pages) anyPasskeyDevice(q *request, s *session.Session) *session.PasskeyDevice {
 	if c.lacksWebAuthn(q) {
 		return nil
 	}
@@ -112,6 +121,7 @@ func (c *Pages) signInView(q *request, own *session.PasskeyDevice) web.SignIn {
 	if view.Script == "" { // it shows the password, and polls beside a QR code
 		c.allowScript(q, &view.Frame)
 	}
+	c.offerProvider(q, &view)
 	return view
 }
 
@@ -151,8 +161,11 @@ func (c *Pages) leavesLineByPasskey(q *request) bool {
 	return c.passkeyDevice(q, s) != nil
 }
 
-// earlyOffer returns what the waiting page says to customers who may have a passkey, or nil.
+// earlyOffer returns what the waiting page says to customers who may need no turn, or nil.
 func (c *Pages) earlyOffer(q *request) *web.Offer {
+	if c.Provider != nil && q.link != "" && c.Bank.Line().Passwords {
+		return &web.Offer{Text: c.text(q, "line-password"), Link: web.Link{Href: with(q.step(""), "way", wayPassword), Text: c.text(q, "line-password-go")}}
+	}
 	if !c.passkeysGoEarly() || c.lacksWebAuthn(q) {
 		return nil
 	}
@@ -170,6 +183,7 @@ func (c *Pages) offerPasskeyOnly(q *request) bool {
 		return false
 	}
 	view.Passkey.Action = with(view.Action, "way", wayPasskey)
+	view.Provider = nil
 	view.ByPassword = &web.Link{Href: q.step(""), Text: c.text(q, "way-password")}
 	c.render(q, fasthttp.StatusOK, &view)
 	return true
@@ -248,6 +262,8 @@ func (c *Pages) answerPasskeyRefused(q *request, err error) {
 		return
 	case errors.Is(err, session.ErrChallenge):
 		why = "passkey-old"
+	case errors.Is(err, session.ErrOnlyAtProvider):
+		again, why = q.step(""), "provider-only"
 	case errors.Is(err, session.ErrPasskeyName):
 		again, why = q.step(""), "passkey-whose" // only the page with the form for the password has a field for the name
 	}

@@ -54,6 +54,7 @@ var shownPages = strings.Fields(`/
 	/alert-message-unsent
 	line/line-paused queued/queued-paused
 	line-full/-
+	provider-down/- provider-busy/- provider-refused/- /alert-provider-again /alert-provider-down /alert-provider-only
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

@@ -44,6 +44,7 @@ type request struct {
 	signedIn      bool             // the payment's first page has found a session
 	turnedAway    string           // the page that says why it gets no turn: pageLineLate or pageLineFull; empty if it gets one
 	byPasskey     bool             // the customer comes by passkey, or may, so that no password has to be checked
+	departs       bool             // the customer is on the way to the identity provider
 	refused       string           // why the request was refused, as a code; empty if it was not
 	unsure        bool             // a confirmation may have been submitted, and it is not known whether it was recorded
 	heading       string           // key of the page's heading, without -title; see pageHeader
@@ -277,6 +278,7 @@ func (c *Pages) redirect(q *request, address string) {
 // shownParameters are the parameters that a page's links to other languages keep.
 var shownParameters = [...]string{
 	"s", scanParameter, "c", "f", "why", "reason", "wait", "balances", "what", "until", "sent", "before", "line", "to", "currency", "way", "account",
+	providerParameter,
 }
 
 // here returns the address of this page, for its links to other languages.
@@ -286,7 +288,7 @@ func (q *request) here() string {
 		case q.IsPost():
 			return "/"
 		case path == "/locked", path == "/blocked", path == "/security", path == "/payments", path == "/payments/"+q.payment.ID.String():
-		case path == "/signed-out", path == "/sign-in", path == "/session", path == "/mandates", path == "/wait":
+		case path == "/signed-out", path == "/sign-in", path == "/session", path == "/mandates", path == "/wait", path == "/provider":
 		case path == "/reset", path == "/reset-factor", path == "/new-password", path == "/password-set", path == "/freeze", path == "/frozen":
 		case q.mandate != nil:
 		case path == "/factors", path == "/factors/new", path == "/factors/code":

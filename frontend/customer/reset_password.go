@@ -17,8 +17,9 @@ func (c *Pages) showReset(q *request) {
 	if q.id() != "" && !c.find(q) {
 		return
 	}
-	view := web.Reset{Frame: c.frame(q, "reset-title"), Action: q.step("reset"), SignIn: q.step("")}
-	c.alert(q, &view.Frame, "reset-wrong", "reset-malformed", "reset-old", "reset-address", "reset-later", "reset-call", "passkey-unknown", "passkey-old", "passkey-whose")
+	view := web.Reset{Frame: c.frame(q, "reset-title"), Action: q.step("reset"), SignIn: q.step(""), Provider: c.Provider != nil}
+	c.alert(q, &view.Frame, "reset-wrong", "reset-malformed", "reset-old", "reset-address", "reset-later", "reset-call", "passkey-unknown", "passkey-old", "passkey-whose",
+		"provider-only")
 	view.Passkey, view.Forget = c.askPasskey(q, &view.Frame, session.ToReset, c.passkeyDevice(q, nil), view.Action)
 	if s, _ := c.openSession(q); s != nil && view.Forget != nil { // a customer may come here from Security
 		view.Forget.CSRF = s.CSRFToken()

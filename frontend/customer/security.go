@@ -30,6 +30,8 @@ func (c *Pages) security(q *request) {
 		Frame: c.frame(q, "security-title"), Action: passwordAction, CSRF: q.csrf(), Username: q.session.Username,
 		Since: c.text(q, "password-from-bank"), Min: session.ChosenMin,
 	}
+	view.ByProvider = q.session.ByProvider
+	view.PasswordURL = c.PasswordURL
 	view.Advice = "" // the advice leads to this very page
 	c.alert(q, &view.Frame, "password-wrong", "password-repeat", "password-short", "password-long", "password-characters", "password-own", "password-breached",
 		"password-same", "password-busy", "password-unknown")

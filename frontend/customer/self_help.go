@@ -69,6 +69,8 @@ func (c *Pages) answerSelfHelp(q *request, page string, err error) {
 		why = page + "-locked"
 	case errors.Is(err, session.ErrChallenge):
 		why = "passkey-old"
+	case errors.Is(err, session.ErrOnlyAtProvider):
+		why = "provider-only"
 	case errors.Is(err, session.ErrPasskeyName):
 		why = "passkey-whose"
 	case q.hasAssertion() && (wrong || errors.Is(err, session.ErrPasskey) || errors.Is(err, session.ErrMalformed)):

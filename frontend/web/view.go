@@ -99,6 +99,16 @@ type SignIn struct {
 	Username  string // as it was typed for the sign-in that has failed
 	Returning bool   // somebody has paid in this browser before, so the form has the focus
 	Scan      *Scan  // nil if the payment cannot be passed to a phone
+
+	Provider *Provider // nil if the bank has no identity provider
+}
+
+// Provider is the way through the bank's identity provider.
+type Provider struct {
+	Href    string
+	Down    bool
+	SignOut string // address that signs out there; may be empty
+	Others  bool   // the page's other ways to sign in are unfolded
 }
 
 // Scan offers to pay on a phone. Only wide screens show it, fetch the image and poll.
@@ -115,6 +125,8 @@ type Reset struct {
 	Passkey *PasskeyForm // as in SignIn
 	Forget  *Form        // the same
 	SignIn  string       // address of the way back
+
+	Provider bool // the bank has an identity provider
 }
 
 // NewPassword follows Reset.
@@ -131,6 +143,8 @@ type Freeze struct {
 	Action  string
 	Passkey *PasskeyForm // as in SignIn
 	Forget  *Form        // the same
+
+	Provider *Provider // the same
 }
 
 // about returns the attributes of a field that goes with a user name: the id of its hint, and what the alert says of it.
@@ -363,6 +377,9 @@ type Security struct {
 	Limits   []DailyLimit
 	// BankLimits are the limits that the bank has set for the customer, and what is left of them today.
 	BankLimits []Row
+
+	ByProvider  bool   // the password is the identity provider's
+	PasswordURL string // the page at which it is changed; may be empty
 }
 
 // DailyLimit is the customer's own daily limit in one currency, with its form.
