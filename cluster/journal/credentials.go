@@ -37,7 +37,7 @@ type credential struct {
 	sealed *[]byte
 }
 
-// missing reports whether this is a factor that the record lacks. A password is empty only in a dry run.
+// missing reports whether this is a factor that the record lacks. A password is empty only in a dry run, and at the identity provider.
 func (c credential) missing() bool { return c.kind != CredentialPassword && len(*c.sealed) == 0 }
 
 func (c *Customer) credentials() [3]credential {
@@ -94,13 +94,16 @@ func (c *Customer) Replaces(put *command.PutCustomer) Credentials {
 
 // withholds returns the credentials that put may not replace.
 func (c *Customer) withholds(put *command.PutCustomer) Credentials {
-	return c.guarded() &^ (resetsOf(put) &^ c.Stale)
+	protected := c.guarded() &^ (resetsOf(put) &^ c.Stale)
+	return protected | CredentialPassword.only(c.ByProviderAfter(put))
 }
 
 // keepCredentials decides which credentials the record of put takes over from the old one of the same person. A replaced
 // credential ends the session, and with it a confirmation that waits in the queue.
 func (m *Machine) keepCredentials(record, old *Customer, put *command.PutCustomer, slot uint32) {
-	resets, replaced := resetsOf(put)&^old.Stale, old.Differs(put)&^old.withholds(put)
+	ignored := CredentialPassword.only(old.ByProvider)
+	resets := resetsOf(put) &^ old.Stale &^ ignored
+	replaced := old.Differs(put) &^ old.withholds(put)
 	ends := resets&CredentialPassword != 0
 	record.Protection = Protection{old.Protected, old.Resets | record.Resets, old.Stale}
 	if m.compared(put) {

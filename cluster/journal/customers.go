@@ -257,6 +257,10 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	if out.Verdict = m.checkLine(c.Line, base, plan); out.Verdict != Done {
 		return
 	}
+	if out.Verdict = m.checkMove(&old, c); out.Verdict != Done {
+		return
+	}
+	record.followSignIn(&old, c)
 	if known {
 		if m.takesLine(c.Line) {
 			record, out.Verdict = plan.record, m.inheritByPlan(plan, &old, slot)
@@ -449,7 +453,7 @@ func customerOf(c *command.PutCustomer, version uint32) Customer {
 	record := Customer{
 		ID: CustomerID(c.Id), Username: c.Username, PasswordSealed: c.PasswordSealed, TOTPSealed: c.TotpSealed,
 		Name: c.Name, ReservedMessage: c.ReservedMessage, Tier: c.Tier, Locale: c.Locale, Accounts: make([]Account, len(c.Accounts)),
-		PhoneSealed: c.PhoneSealed, ByProvider: c.SignIn == command.SignInWay_SIGN_IN_WAY_PROVIDER,
+		PhoneSealed: c.PhoneSealed,
 	}
 	for i, a := range c.Accounts {
 		record.Accounts[i] = Account{Number: a.Number, Currency: a.Currency, Label: a.Label}

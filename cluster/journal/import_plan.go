@@ -10,13 +10,15 @@ import (
 
 // ImportPlan is what a line does. Proposers and the journal compute it alike.
 type ImportPlan struct {
-	// Verdict is Done, Exists if it is unclear whom the line is about, or FactorRefused if it needs a revoked credential.
+	// Verdict is Done, Exists if it is unclear whom the line is about, FactorRefused if it needs a revoked credential, or
+	// NotAllowed if it names another person where the identity provider may still name the first.
 	Verdict    Verdict
 	Unchanged  bool // the line need not be proposed
 	SameRecord bool // at most the history changes
 	Widens     Widenings
 
 	OtherPerson bool
+	Moves       bool // to the identity provider, or back
 	Replaced    Credentials
 	Withheld    Credentials // they differ from the record's, and are not taken
 	Revoked     Credentials // those of Withheld that no line can set
@@ -37,6 +39,8 @@ func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
 	p := &ImportPlan{Verdict: Done, record: customerOf(put, VersionDecisions), history: before.clone(), partial: put.Line.GetPartial()}
 	p.record.OldHash = put.OldHash
 	p.record.Resets = resetsOf(put)
+	p.record.followSignIn(old, put)
+	involvesProvider := old.ByProvider || p.record.ByProvider
 	switch {
 	case p.partial: // samePerson waits with the rest
 	case put.Person == command.Person_PERSON_UNSTATED:
@@ -45,6 +49,9 @@ func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
 		p.history.Person = put.Person
 	}
 	switch {
+	case involvesProvider && put.Person == command.Person_PERSON_OTHER:
+		p.Verdict = NotAllowed
+		return p
 	case old.ID == 0:
 		knownAccount := put.Line.GetKnownAccount()
 		p.Widens.add(knownAccount, "accounts", "is new, with an account that another customer has or had")
@@ -101,6 +108,12 @@ func (p *ImportPlan) reassign(old *Customer, differs Credentials) {
 // chooseCredentials decides which credentials a line about the same person replaces.
 func (p *ImportPlan) chooseCredentials(old *Customer, put *command.PutCustomer) {
 	differs := old.Differs(put)
+	switch {
+	case p.record.ByProvider:
+		differs &^= CredentialPassword
+	case old.ByProvider: // even in a dry run, whose password may be empty
+		differs |= CredentialPassword
+	}
 	withholdsFirstFactor := false // of a kind that the customer does not have
 	for i, c := range p.record.credentials() {
 		// Of what was protected before there was a history, only the marks tell. What they refuse is what the file had then.
@@ -130,6 +143,11 @@ func (p *ImportPlan) chooseCredentials(old *Customer, put *command.PutCustomer) 
 			p.ResetFails = true
 		}
 	}
+	if old.ByProvider && p.Withheld.has(CredentialPassword) {
+		p.record.ByProvider = true
+		p.ResetFails = true
+	}
+	p.Moves = p.record.ByProvider != old.ByProvider
 }
 
 // choseSinceReset reports whether this is a password that the customer has chosen while the file had resetPassword.
@@ -156,7 +174,8 @@ func (p *ImportPlan) mergeCredentials(old *Customer, blocked bool, successors []
 	for i, c := range record.credentials() {
 		replaced := p.Replaced.has(c.kind)
 		isNews := replaced || !old.Resets.has(c.kind)
-		reset := record.Resets.has(c.kind) && !p.Withheld.has(c.kind) && isNews
+		ignored := c.kind == CredentialPassword && record.ByProvider
+		reset := record.Resets.has(c.kind) && !p.Withheld.has(c.kind) && isNews && !ignored
 		replacedDuringBlock := replaced && blocked
 		p.mergeCredential(c, *old.credentials()[i].sealed)
 		if reset || replacedDuringBlock {
@@ -167,11 +186,16 @@ func (p *ImportPlan) mergeCredentials(old *Customer, blocked bool, successors []
 	}
 	// Of a hash that is still the file's, the import knows best whether it is an old one.
 	imported := !p.Withheld.has(CredentialPassword) && old.PasswordChanged == 0 && len(old.RehashedFrom) == 0
+	imported = imported && !old.ByProvider
 	if !p.Replaced.has(CredentialPassword) && !imported {
 		record.PasswordChanged = old.PasswordChanged
 		record.OldHash = old.OldHash
 		record.RehashedFrom = old.RehashedFrom
 	}
+	if p.Moves && record.ByProvider {
+		p.moveToProvider(old, blocked)
+	}
+	p.endsSession = p.endsSession || p.Moves
 }
 
 // mergeCredential leaves the line's credential or the stored one in the record, and notes the other in the history.
@@ -192,6 +216,9 @@ func (p *ImportPlan) mergeCredential(c credential, stored []byte) {
 
 // agreesWithFile reports whether the record's credential is known to be the file's after this line.
 func (p *ImportPlan) agreesWithFile(kind Credentials) bool {
+	if kind == CredentialPassword && p.record.ByProvider {
+		return false
+	}
 	if p.partial {
 		return p.Replaced.has(kind)
 	}
@@ -269,7 +296,7 @@ func (m *Machine) checkLine(line *command.ImportLine, base *ImportBase, plan *Im
 		return ConsentDiffers
 	case planned && widens && !m.signed(line.Reason, line.Operator):
 		return BadCommand
-	case planned && plan.Verdict != Done, plan.Verdict == FactorRefused:
+	case planned && plan.Verdict != Done, plan.Verdict == FactorRefused, plan.Verdict == NotAllowed:
 		return plan.Verdict
 	case (widens || plan.Verdict != Done) && m.ImportsNeedApproval() && m.WideningApprover(line.GetApproval(), m.now) == "":
 		return NoSession
@@ -288,6 +315,9 @@ func (m *Machine) inheritByPlan(plan *ImportPlan, old *Customer, slot uint32) Ve
 	m.noteFormerAccounts(old, &plan.record)
 	if plan.DoubtsPhone {
 		m.set(phoneDoubtKey(old.ID), nil)
+	}
+	if plan.Moves {
+		m.endFormerSignIn(old.ID)
 	}
 	if plan.endsSession {
 		m.editAccessAt(slot).flags |= flagEnded

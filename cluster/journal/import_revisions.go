@@ -86,6 +86,7 @@ func (p *ImportPlan) noteCustomerChanges(old *Customer) {
 	}
 	p.noteChange("name", old.Name != next.Name || old.Username != next.Username)
 	p.noteChange("accounts", !sameSet(accountsOf(old), accountsOf(next)))
+	p.noteChange(fieldSignIn, p.Moves)
 	p.noteChange("tier", old.Tier != next.Tier)
 }
 

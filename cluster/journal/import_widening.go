@@ -44,6 +44,8 @@ func (all Widenings) String() string {
 func (p *ImportPlan) customerWidenings(old *Customer, line *command.ImportLine, limits BankLimits) (all Widenings) {
 	next := &p.record
 	all.add(p.OtherPerson, "samePerson", "another person")
+	all.add(p.Moves && next.ByProvider, fieldSignIn, "moves to the identity provider")
+	all.add(p.Moves && old.ByProvider, fieldSignIn, "leaves the identity provider")
 	for _, c := range next.credentials() {
 		unknown := c.kind == CredentialPassword && line.GetUnknownPassword()
 		all.add(p.Replaced.has(c.kind) && !c.missing() && !unknown, "", "new "+c.kind.String())

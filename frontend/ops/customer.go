@@ -79,6 +79,11 @@ func (p *port) customer(w http.ResponseWriter, r *http.Request) {
 	now := p.Bank.Now()
 	out := CustomerState{Customer: uint64(customer.ID), Username: customer.Username, Locks: []Lock{}, Session: access.InForce(access.Epoch, now), Mandates: mandates.Mandates}
 	out.OldHash, out.Protected = customer.OldHash, strings.Fields(customer.Protected.String())
+	out.SignIn = api.SignInPassword
+	if customer.ByProvider {
+		out.SignIn = api.SignInProvider
+		out.Protected = strings.Fields((customer.Protected &^ journal.CredentialPassword).String())
+	}
 	for _, k := range customer.Passkeys {
 		out.Passkeys = append(out.Passkeys, Passkey{Name: k.Name, Added: timeOf(k.Added), Used: timeOrNil(k.Used)})
 	}

@@ -103,6 +103,8 @@ type Config struct {
 	Logger          *slog.Logger
 	// ResetCode makes the one-time code of a recovery, and its digest; nil: customers cannot be recovered here.
 	ResetCode func(journal.CustomerID) (code string, digest []byte, err error)
+	// HasIdentityProvider says that customers can sign in at the bank's identity provider. Without one, no import moves them there.
+	HasIdentityProvider bool
 	// ResetPage is the address at which customers enter that code.
 	ResetPage string
 	// Notify tells a phone that an import or a recovery has replaced credentials. It must not wait. nil: there is no gateway.
@@ -265,7 +267,7 @@ func New(c Config) (http.Handler, error) {
 		return nil, err
 	}
 	p := &port{Config: c, opened: time.Now(), changing: make(chan struct{}, 1), lookUps: make(chan struct{}, ConnectionsMax), checkers: newCheckers(c.Checks)}
-	p.importer = imports.Importer{Bank: c.Bank, Credentials: c.Credentials, Partners: c.Partners, Mandates: c.Mandates}
+	p.importer = imports.Importer{Bank: c.Bank, Credentials: c.Credentials, Partners: c.Partners, Mandates: c.Mandates, HasProvider: c.HasIdentityProvider}
 	p.statements = statement.NewSource(c.Statements)
 	var err error
 	if p.metrics, err = newMetrics(c.Registerer, &conditionCollector{read: p.conditions}); err != nil {

@@ -56,7 +56,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Location: time.Local, Logger: a.logger, Drill: c.Drill,
 		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.messages.NotifyOfCredentials(a.feedNotifies),
 		Checks: a.checks(), Checked: func() { a.arrivals.checks.Add(1) }, Started: func() bool { return a.pages.Load() != nil },
-		Extra: c.Lab.Operator, Backup: a.backup, SafeguardsOff: c.SafeguardsOff(),
+		Extra: c.Lab.Operator, Backup: a.backup, SafeguardsOff: c.SafeguardsOff(), HasIdentityProvider: c.HasProvider(),
 		AdvicePhrases:       func() []*phrase.Phrase { return health.Phrases(a.conditions(), health.Node) },
 		LeaderAdvicePhrases: func() []*phrase.Phrase { return health.Phrases(a.conditions(), health.Cluster) },
 	})

@@ -173,6 +173,9 @@ func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error
 	if result.OldHashes > 0 {
 		summary += fmt.Sprintf(" (%d with the password hash of another system, which the next sign-in replaces)", result.OldHashes)
 	}
+	if result.IgnoredPasswords > 0 {
+		summary += fmt.Sprintf(" (%d with a password that is ignored, because the customer signs in at the identity provider)", result.IgnoredPasswords)
+	}
 	if result.Failed > 0 {
 		summary += fmt.Sprintf(", rejected %d", result.Failed)
 	}

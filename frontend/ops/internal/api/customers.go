@@ -12,6 +12,7 @@ type Customer struct {
 	ResetTOTP       bool      `json:"resetTotp,omitempty"`     // also in the place of one that is protected
 	ResetPhone      bool      `json:"resetPhone,omitempty"`    // the same
 	SamePerson      *bool     `json:"samePerson,omitempty"`    // as the one who has the id so far; nil: not said
+	SignIn          string    `json:"signIn,omitempty"`        // SignInPassword or SignInProvider; empty: as before, and at first the former
 	TOTP            string    `json:"totp,omitempty"`          // base32, RFC 4648; empty: no authenticator
 	Phone           string    `json:"phone,omitempty"`         // E.164, where one-time codes are sent; empty: nowhere
 	Name            string    `json:"name"`
@@ -20,6 +21,12 @@ type Customer struct {
 	Locale          string    `json:"locale"`
 	Accounts        []Account `json:"accounts"`
 }
+
+// Where a customer signs in.
+const (
+	SignInPassword = "password"
+	SignInProvider = "provider" // at the bank's identity provider
+)
 
 // Account is one of a customer's accounts.
 type Account struct {
@@ -38,6 +45,8 @@ type Imported struct {
 	Warnings []string `json:"warnings,omitempty"` // about lines that are imported, but may not work as meant; as Errors
 	// OldHashes is how many of the imported lines have the password hash of another system.
 	OldHashes int `json:"oldHashes,omitempty"`
+	// IgnoredPasswords is how many of them have a password or a hash for a customer of the identity provider.
+	IgnoredPasswords int `json:"ignoredPasswords,omitempty"`
 	// What the imported lines have ended, or would in a dry run.
 	RevokedMandates        int `json:"revokedMandates,omitempty"`
 	RemovedPasskeys        int `json:"removedPasskeys,omitempty"`
@@ -92,6 +101,7 @@ type Block struct {
 type CustomerState struct {
 	Customer    uint64       `json:"customer"`
 	Username    string       `json:"username"`
+	SignIn      string       `json:"signIn"`             // SignInPassword or SignInProvider
 	Block       *Block       `json:"block,omitempty"`    // sums up Blocks; missing: not blocked
 	Blocks      []Block      `json:"blocks,omitempty"`   // oldest first
 	Locks       []Lock       `json:"locks"`              // after wrong attempts

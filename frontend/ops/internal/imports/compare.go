@@ -38,6 +38,8 @@ type Line struct {
 	base     *journal.ImportBase
 	compared *command.ImportLine // in the command; nil without a Comparer
 	plan     *journal.ImportPlan
+
+	ignoresPassword bool // it has one for a customer of the identity provider
 }
 
 func (l *Line) unchanged() bool { return l.compared != nil && l.plan.Unchanged }

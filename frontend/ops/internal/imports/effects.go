@@ -100,8 +100,14 @@ func withheld(old *journal.Customer, put *command.PutCustomer, plan *journal.Imp
 		{journal.CredentialPhone, "resetPhone", put.ResetPhone},
 	} {
 		var why string
+		isPassword := c.credential == journal.CredentialPassword
 		switch {
-		case plan.Withheld&c.credential == 0, c.credential == journal.CredentialPassword && old.PasswordChanged != 0 && !c.resets:
+		case plan.Withheld&c.credential == 0:
+			continue
+		case isPassword && old.ByProvider:
+			warnings = append(warnings, staysAtProvider(old, put, plan))
+			continue
+		case isPassword && old.PasswordChanged != 0 && !c.resets:
 			continue
 		case c.credential == journal.CredentialPhone && plan.DoubtsPhone:
 			why = fmt.Sprintf("the line changes it to a revoked one, so codes may be going to a stranger; check the number with the customer, "+
@@ -110,7 +116,7 @@ func withheld(old *journal.Customer, put *command.PutCustomer, plan *journal.Imp
 			why = "the line has a revoked one, which never returns; correct the line, or run netbank customers recover"
 		case c.resets && old.Stale&c.credential != 0:
 			why = c.field + " may be left over from before a recovery; remove the field, or run netbank customers recover"
-		case c.credential == journal.CredentialPassword:
+		case isPassword:
 			why = `a reset or a recovery has set another; only a new password with "resetPassword":true replaces that`
 		default:
 			why = "a reset or a recovery has set the factors; put the present ones into the line. Only a change that the customer has asked for since needs " + c.field
@@ -118,6 +124,18 @@ func withheld(old *journal.Customer, put *command.PutCustomer, plan *journal.Imp
 		warnings = append(warnings, fmt.Errorf("customer %d: the %v is not replaced, because %s", old.ID, c.credential, why))
 	}
 	return warnings
+}
+
+// staysAtProvider explains why the password of a move back is not taken.
+func staysAtProvider(old *journal.Customer, put *command.PutCustomer, plan *journal.ImportPlan) error {
+	why := `the customer, a reset or a recovery has set a password before; give a new one, with "resetPassword":true`
+	switch {
+	case plan.Revoked&journal.CredentialPassword != 0:
+		why = `the line has a revoked password, which never returns; give a new one, with "resetPassword":true`
+	case put.ResetPassword:
+		why = "resetPassword may be left over from before a recovery; import the line once without it, and then with a new password and the field"
+	}
+	return fmt.Errorf("customer %d stays at the identity provider, because %s", old.ID, why)
 }
 
 func (p *Importer) countMandates(id journal.CustomerID) (int, error) {

@@ -59,6 +59,9 @@ func (i *Job) checkPerson(put *command.PutCustomer, l *Line) (err error) {
 	case unclear && put.Person == command.Person_PERSON_OTHER:
 		return fmt.Errorf(`customer %d: "samePerson":false would undo a reset or a recovery, but the line keeps the name or an account; `+
 			`remove that field, or give the other person a new id`, put.Id)
+	case l.plan.Verdict == journal.NotAllowed:
+		return fmt.Errorf(`customer %d: "samePerson":false is refused at the identity provider and with a move, because the provider may still `+
+			`name this id for the first person; give the other person a new id, or remove the field if it is the same person`, put.Id)
 	case l.plan.Verdict != journal.Done:
 		return refused(l.command, l.plan.Verdict)
 	}

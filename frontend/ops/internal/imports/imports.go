@@ -57,6 +57,7 @@ type Importer struct {
 	Credentials Credentials
 	Partners    interface{ Partners() []journal.Partner } // nil: a dry run does not compare fingerprints
 	Mandates    MandateLister                             // nil: there are none
+	HasProvider bool                                      // customers can sign in at an identity provider
 }
 
 // parser reads a line, and compares it with the stored record. For a dry run it hashes no new password.

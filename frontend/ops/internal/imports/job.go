@@ -117,6 +117,9 @@ func (i *Job) accept(line int, l *Line, effect *Effect, warnings []error) {
 	if i.counts.Imported++; l.command.GetPutCustomer().GetOldHash() {
 		i.counts.OldHashes++
 	}
+	if l.ignoresPassword {
+		i.counts.IgnoredPasswords++
+	}
 	if l.unchanged() {
 		i.counts.Unchanged++
 	}
@@ -325,6 +328,8 @@ func refused(cmd *journal.Command, verdict journal.Verdict) error {
 		return wasRemoved(put.Id)
 	case verdict == journal.KeyConflict && put != nil:
 		return fmt.Errorf("customer %d: another customer has one of these IBANs for another account number; correct it, or first import that customer without it", put.Id)
+	case verdict == journal.BadCommand && put.GetSignIn() == command.SignInWay_SIGN_IN_WAY_PROVIDER:
+		return fmt.Errorf(`customer %d: "signIn":"provider" needs this version of netbank on all coordinators; finish the upgrade and import the line again`, put.Id)
 	case verdict == journal.BadCommand && journal.KindSince(cmd) == journal.VersionSafeguards:
 		return errWholeLineWaits
 	case verdict == journal.BadCommand && put.GetOldHash():

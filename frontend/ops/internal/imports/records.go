@@ -120,7 +120,7 @@ func parseCustomer(i *Job, line []byte) (*Line, error) {
 	} else if l.base, err = i.present(in.ID); err != nil {
 		return nil, err
 	}
-	if put.PasswordSealed, err = i.passwordOf(l, &in); err == nil {
+	if err = i.takeSignIn(l, &in); err == nil {
 		put.PhoneSealed, put.TotpSealed, err = i.factorsOf(l, &in)
 	}
 	if err != nil {
@@ -142,6 +142,33 @@ func parseCustomer(i *Job, line []byte) (*Line, error) {
 	l.compared, l.plan = put.Line, l.base.PlanCustomer(put)
 	i.markUnchanged(put, l)
 	return l, i.checkPerson(put, l)
+}
+
+// takeSignIn puts into the command where the customer signs in, and the password if that needs one.
+func (i *Job) takeSignIn(l *Line, in *api.Customer) (err error) {
+	put := l.command.GetPutCustomer()
+	old := &l.base.Customer
+	switch in.SignIn {
+	case "":
+	case api.SignInPassword:
+		put.SignIn = command.SignInWay_SIGN_IN_WAY_PASSWORD
+	case api.SignInProvider:
+		put.SignIn = command.SignInWay_SIGN_IN_WAY_PROVIDER
+	default:
+		return fmt.Errorf(`signIn is %.20q; write "password" or "provider", or leave it out to change nothing`, in.SignIn)
+	}
+	byProvider := old.ByProviderAfter(put)
+	switch changes := byProvider != old.ByProvider; {
+	case changes && byProvider && !i.HasProvider:
+		return errors.New(`signIn is "provider", but this node has no identity provider; set oidc-issuer on all nodes, and import the line again`)
+	case changes && old.ID != 0 && put.Line == nil:
+		return errors.New("this node cannot change signIn, because it does not know the revoked passwords; import the line at a coordinator")
+	case byProvider:
+		l.ignoresPassword = in.Password != "" || in.PasswordHash != ""
+		return nil
+	}
+	put.PasswordSealed, err = i.passwordOf(l, in)
+	return err
 }
 
 // passwordOf seals the password of an imported customer.

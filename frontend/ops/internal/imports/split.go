@@ -142,9 +142,33 @@ func (s *splitLine) takeCredentials(part *command.PutCustomer) {
 	password, totp, phone := s.credentials()
 	take(journal.CredentialTOTP, totp, put.TotpSealed, put.ResetTotp, &part.TotpSealed, &part.ResetTotp)
 	take(journal.CredentialPhone, phone, put.PhoneSealed, put.ResetPhone, &part.PhoneSealed, &part.ResetPhone)
+	if s.whole.plan.Moves || s.whole.base.Customer.ByProvider {
+		s.takeMove(part, password)
+		return
+	}
 	part.Line.UnknownPassword = take(journal.CredentialPassword, password, put.PasswordSealed, put.ResetPassword, &part.PasswordSealed, &part.ResetPassword)
 	if part.Line.UnknownPassword && !s.job.DryRun && s.err == nil {
 		part.PasswordSealed, s.err = s.job.Credentials.Password(journal.CustomerID(put.Id), rand.Text())
+	}
+}
+
+// takeMove leaves the customer's way to sign in as it is, unless the move is approved, and for a move back also its password.
+func (s *splitLine) takeMove(part *command.PutCustomer, password string) {
+	if !s.whole.plan.Moves {
+		return
+	}
+	put := s.whole.command.GetPutCustomer()
+	waits := s.waits("signIn", put.SignIn.String())
+	if put.SignIn == command.SignInWay_SIGN_IN_WAY_PASSWORD && s.waits(journal.CredentialPassword.String(), password) {
+		waits = true
+		if put.ResetPassword {
+			s.waits(passwordReset, password) // for addApprovedReset
+		}
+	}
+	if !waits {
+		part.SignIn = put.SignIn
+		part.PasswordSealed = put.PasswordSealed
+		part.ResetPassword = put.ResetPassword
 	}
 }
 
