@@ -178,6 +178,8 @@ func (k *checker) checkSecrets() {
 	}
 	_, err := c.RiskToken()
 	k.failed(err)
+	_, err = c.OIDCSecret()
+	k.failed(err)
 	_, err = c.GatewayToken()
 	k.failed(err)
 	k.failed(c.CoreGateway.CheckSecrets())

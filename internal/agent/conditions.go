@@ -17,7 +17,7 @@ import (
 func (a *Agent) conditions() []health.Condition {
 	return slices.Concat(
 		a.files.Conditions(), a.messages.Conditions(), a.rotation.Conditions(a.oldKeysNeeded), a.archive.Conditions(),
-		a.config.Log.Conditions(), a.refusedSecretConditions(), a.nameServerConditions(),
+		a.config.Log.Conditions(), a.refusedSecretConditions(), a.nameServerConditions(), a.identity.Load().Conditions(),
 		coreConditions(a.link), riskConditions(a.risk.Load()), a.sheddingConditions(), a.contentionConditions(), a.selfTestConditions(), proxyConditions(a.arrivals.listeners),
 		a.standbyConditions(), a.joinTokenConditions(), a.approvalConditions(), a.referenceRangeConditions(), a.driftConditions(),
 		a.journalConditions(), a.clockConditions(),

@@ -35,6 +35,9 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	if err := a.openRisk(); err != nil {
 		return err
 	}
+	if err := a.openIdentity(ctx); err != nil {
+		return err
+	}
 	pages, err := customer.New(customer.Config{
 		Bank: a.node, Sessions: a.sessions, BankName: c.BankName, Brand: a.brand, PublicURL: c.CustomerURL, Registerer: a.registry, Logger: a.logger, Location: time.Local, Line: c.HasLine(),
 		Messages: messages, TOTPMax: totpMax, Hidden: c.HidesCustomers(), Maintenance: a.maintenanceEnds, ConfirmWait: c.ConfirmWait,
@@ -97,6 +100,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	group.Go(func() error { a.rotateKeys(ctx); return nil })
 	group.Go(func() error { a.rotation.Run(ctx); return nil })
 	group.Go(func() error { a.watchDrain(ctx); return nil })
+	group.Go(func() error { a.watchIdentity(ctx); return nil })
 	if c.Drill {
 		a.logger.Warn("bank: this is a drill; it ignores the bank's core and archive, and sends no webhooks or messages")
 	} else {

@@ -106,6 +106,10 @@ var table = []Row{
 	// Other services.
 	row("gateway-failing", Warning, Node, "node.gateway"),
 	row("risk-engine-silent", Warning, Node, "node.risk-silent"),
+	row("provider-unreachable", Warning, Node, "node.provider-down"),
+	row("provider-issuer-differs", Warning, Node, "node.provider-issuer"),
+	row("provider-refuses-client", Warning, Node, "node.provider-client"),
+	row("provider-sign-ins-failing", Warning, Node, "node.provider-returns"),
 	row("notices-late", Warning, Cluster, "node.notices-late"),
 	row("notices-lost", Warning, Cluster, "node.notices-lost"),
 	row("webhooks-late", Warning, Cluster, "advice.webhooks-late"),

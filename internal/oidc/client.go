@@ -1,16 +1,31 @@
-// Package oidc is netbank's client of the bank's OpenID Connect provider.
 package oidc
 
 import (
+	"context"
 	"errors"
+	"log/slog"
 	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/oauth2"
 )
 
 // The paths below the customers' address that the provider must know.
 const (
 	ReturnPath    = "/provider/return"
 	SignedOutPath = "/signed-out"
+)
+
+const (
+	// ExchangesMax is the most codes that a node exchanges at once. Further returns wait.
+	ExchangesMax = 64
+	// IdentifyTimeout bounds Identify, with that wait.
+	IdentifyTimeout = 9 * time.Second
 )
 
 // Reasons why a trip names no customer. No error of this package holds a code, a token, a secret or a claim's value.
@@ -33,6 +48,8 @@ type Config struct {
 	Scopes       []string
 	PublicURL    string // of the customers' pages
 	Transport    http.RoundTripper
+	Explain      func(error) string // describes an error of Transport without quoting the answer; may be nil
+	Logger       *slog.Logger       // may be nil
 }
 
 // Trip is a browser's way to the provider and back.
@@ -42,22 +59,162 @@ type Trip struct {
 }
 
 // Client talks to the provider. It is safe for concurrent use.
-type Client struct{ config Config }
+type Client struct {
+	config    Config
+	http      *http.Client
+	exchanges chan struct{} // has an element for each one in progress
+	returns   *prometheus.CounterVec
 
-// New returns a client, which is down until Run has reached the provider.
-func New(c Config) *Client { return &Client{config: c} }
+	metadata atomic.Pointer[metadata] // the last good one; nil before the first
+	up       atomic.Bool
+	suspect  atomic.Bool // probes must try the token endpoint
+
+	keys      atomic.Pointer[keySet]
+	keysTurn  chan struct{} // has an element while keys are fetched
+	keysAsked time.Time     // belongs to whoever has the turn
+
+	mu           sync.Mutex
+	failedProbes int    // in a row
+	probeFault   *fault // of the last probe
+	failedUsers  []string
+	returnFault  *fault // of the last of failedUsers
+}
+
+// New returns a client, which is down until Run or Probe has reached the provider.
+func New(c Config) *Client {
+	if c.Logger == nil {
+		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.Transport == nil {
+		c.Transport = http.DefaultTransport
+	}
+	client := &Client{
+		config: c, exchanges: make(chan struct{}, ExchangesMax), keysTurn: make(chan struct{}, 1), returns: newReturnsCounter(),
+		// A redirect would take the secret to an address that nobody has checked.
+		http: &http.Client{Transport: c.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+	}
+	client.keys.Store(new(keySet))
+	client.suspect.Store(true) // so that no customer has to find out that the secret is wrong
+	return client
+}
 
 // Up reports whether customers can be sent to the provider. It only reads memory.
-func (c *Client) Up() bool { return false }
+func (c *Client) Up() bool { return c.up.Load() }
 
 // SignInURL returns the address to which a browser is sent. The only error is ErrUnavailable.
-func (c *Client) SignInURL(t Trip, state, language string) (string, error) { return "", ErrUnavailable }
+func (c *Client) SignInURL(t Trip, state, language string) (string, error) {
+	if !c.Up() {
+		return "", ErrUnavailable
+	}
+	return c.authorizationURL(c.metadata.Load(), t, state, language, "login"), nil
+}
+
+// authorizationURL names no response_mode, because the code flow answers by query unless it is told otherwise.
+func (c *Client) authorizationURL(m *metadata, t Trip, state, language, prompt string) string {
+	options := []oauth2.AuthCodeOption{
+		oauth2.S256ChallengeOption(t.Verifier), oauth2.SetAuthURLParam("nonce", t.Nonce),
+		oauth2.SetAuthURLParam("prompt", prompt), oauth2.SetAuthURLParam("max_age", "0"),
+	}
+	if language != "" {
+		options = append(options, oauth2.SetAuthURLParam("ui_locales", language))
+	}
+	return c.oauth(m).AuthCodeURL(state, options...)
+}
 
 // SignOutURL returns the address at which a browser signs out of the provider, or "" if none is known.
-func (c *Client) SignOutURL() string { return "" }
+func (c *Client) SignOutURL() string {
+	m := c.metadata.Load()
+	if m == nil || m.SignOutURL == "" {
+		return ""
+	}
+	u, _ := url.Parse(m.SignOutURL) // discover has checked it
+	query := u.Query()
+	query.Set("client_id", c.config.ClientID)
+	query.Set("post_logout_redirect_uri", c.publicURL(SignedOutPath))
+	u.RawQuery = query.Encode()
+	return u.String()
+}
 
 // Identify exchanges the code of a return, and returns the id of the customer whom the provider names. issuer is the return's
 // parameter iss, and may be empty. took is the time since the browser was sent. Identify returns within ten seconds.
 func (c *Client) Identify(t Trip, code, issuer string, took time.Duration) (uint64, error) {
-	return 0, ErrUnavailable
+	ctx, cancel := context.WithTimeout(context.Background(), IdentifyTimeout)
+	defer cancel()
+	customer, f := c.identify(ctx, t, code, issuer, took)
+	c.returns.WithLabelValues(f.result()).Inc()
+	if f != nil {
+		return 0, f
+	}
+	return customer, nil
 }
+
+func (c *Client) identify(ctx context.Context, t Trip, code, issuer string, took time.Duration) (uint64, *fault) {
+	m := c.metadata.Load()
+	if m == nil {
+		return 0, newFault(ErrUnavailable, "oidc.not-reached")
+	}
+	if expected := issuer != "" || m.ReturnsIssuer; expected && issuer != c.config.Issuer { // RFC 9207
+		return 0, newFault(ErrToken, "oidc.return-issuer")
+	}
+	select {
+	case c.exchanges <- struct{}{}:
+		defer func() { <-c.exchanges }()
+	case <-ctx.Done():
+		return 0, newFault(ErrUnavailable, "oidc.busy")
+	}
+	raw, f := c.exchange(ctx, m, code, t.Verifier)
+	if f != nil && f.kind == ErrCode {
+		return 0, f
+	}
+	if f != nil {
+		c.suspect.Store(true)
+		c.noteReturn("", f)
+		return 0, f
+	}
+	token, f := c.verify(ctx, m, raw)
+	if f != nil {
+		c.noteReturn("", f)
+		return 0, f
+	}
+	customer, f := c.customerOf(token, t, took)
+	c.noteReturn(token.Subject, f)
+	return customer, f
+}
+
+func (c *Client) oauth(m *metadata) *oauth2.Config {
+	// Left to itself, the library would try both ways, and the first may use up the code.
+	style := oauth2.AuthStyleInHeader
+	if c.config.SecretInBody {
+		style = oauth2.AuthStyleInParams
+	}
+	others := slices.DeleteFunc(slices.Clone(c.config.Scopes), func(scope string) bool { return scope == "openid" })
+	return &oauth2.Config{
+		ClientID: c.config.ClientID, ClientSecret: c.config.Secret(), RedirectURL: c.publicURL(ReturnPath), Scopes: append([]string{"openid"}, others...),
+		Endpoint: oauth2.Endpoint{AuthURL: m.SignInURL, TokenURL: m.TokenURL, AuthStyle: style},
+	}
+}
+
+// exchange returns the ID token for a code, or "" if the answer has none. The library reads at most 1 MiB of the answer.
+func (c *Client) exchange(ctx context.Context, m *metadata, code, verifier string) (string, *fault) {
+	token, err := c.oauth(m).Exchange(context.WithValue(ctx, oauth2.HTTPClient, c.http), code, oauth2.VerifierOption(verifier))
+	if err == nil {
+		raw, _ := token.Extra("id_token").(string)
+		return raw, nil
+	}
+	refusal, ok := errors.AsType[*oauth2.RetrieveError](err)
+	if !ok {
+		return "", c.noAnswer(m.TokenURL, err)
+	}
+	status := refusal.Response.StatusCode
+	reason := standardCode(refusal.ErrorCode)
+	switch {
+	case status >= http.StatusInternalServerError:
+	case reason == "invalid_grant", reason == "invalid_request" && status == http.StatusBadRequest:
+		return "", newFault(ErrCode, "oidc.code", "code", reason)
+	case reason == "invalid_client", reason == "unauthorized_client", reason == "unsupported_grant_type", status == http.StatusUnauthorized:
+		return "", newFault(ErrUnavailable, keyClientRefused, "status", status, "code", reason)
+	}
+	return "", badStatus(m.TokenURL, status)
+}
+
+func (c *Client) publicURL(path string) string { return trimSlash(c.config.PublicURL) + path }

@@ -15,6 +15,7 @@ import (
 type Outgoing struct {
 	GatewayToken func() string
 	RiskToken    func() string
+	OIDCSecret   func() string
 	ArchiveKeys  archive.KeySource // nil without an archive in S3
 	Proxy        *egress.Proxy     // nil: there is none
 }
@@ -27,6 +28,7 @@ func (f *Files) readOutgoing() (err error) {
 	errs := []error{
 		f.loadSecret(&f.GatewayToken, "--message-gateway-token-file", c.MessageGatewayTokenFile, c.GatewayToken),
 		f.loadSecret(&f.RiskToken, "--risk-token-file", c.RiskTokenFile, c.RiskToken),
+		f.loadSecret(&f.OIDCSecret, "--oidc-secret-file", c.OIDCSecretFile, c.OIDCSecret),
 	}
 	if f.Proxy != nil {
 		errs = append(errs, f.loadSecret(&f.Proxy.CurrentCredentials, "--outbound-proxy-credentials-file", c.OutboundProxyCredentialsFile, c.ProxyCredentials))

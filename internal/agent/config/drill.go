@@ -32,6 +32,7 @@ func (c *Config) IsolateDrill() error {
 		CoreAcquirer: c.CoreAcquirer, CoreTerminal: c.CoreTerminal, CoreAcceptor: c.CoreAcceptor,
 	}
 	c.Archive, c.MessageGateway, c.MessageGatewayTokenFile, c.RiskURL, c.RiskTokenFile = "", "", "", "", ""
+	c.IdentityProvider = IdentityProvider{}
 	c.Scale, c.ScaleAuto, c.Traffic = "", "", nil
 	c.JoinByKey, c.Join, c.BootstrapExpect = false, nil, 0
 	return nil

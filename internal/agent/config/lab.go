@@ -45,7 +45,7 @@ type Lab struct {
 // OwnsProcess reports whether the node may tune Go's runtime, and take the load of the process for its own.
 func (l *Lab) OwnsProcess() bool { return l.Network == nil }
 
-// Transport returns the way to webhook receivers, the message gateway and the risk engine; nil: each client's own.
+// Transport returns the way to webhook receivers, the message gateway, the risk engine and the identity provider; nil: each client's own.
 func (l *Lab) Transport() http.RoundTripper {
 	if l.Network == nil {
 		return nil

@@ -1,0 +1,93 @@
+package oidc
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strconv"
+	"time"
+
+	gooidc "github.com/coreos/go-oidc/v3/oidc"
+	"github.com/go-jose/go-jose/v4"
+)
+
+const (
+	// clockSkew is how long after its expiry a token is accepted, because the provider's clock may be behind.
+	clockSkew = 2 * time.Minute
+	// authTimeSlack allows for iat and auth_time being whole seconds.
+	authTimeSlack = 2 * time.Second
+)
+
+// checkedPayload is the gooidc.KeySet of a token whose signature has been checked. The library would lose the type of a fault.
+type checkedPayload []byte
+
+func (p checkedPayload) VerifySignature(context.Context, string) ([]byte, error) { return p, nil }
+
+// verify checks a token's signature, issuer, audience and expiry. It passes on no error of the libraries, which quote claims.
+func (c *Client) verify(ctx context.Context, m *metadata, raw string) (*gooidc.IDToken, *fault) {
+	signed, err := jose.ParseSignedCompact(raw, algorithms)
+	if err != nil {
+		return nil, newFault(ErrToken, "oidc.unsigned")
+	}
+	if keys := c.keys.Load(); !keys.hasSigned(signed) {
+		keys, f := c.refreshKeys(ctx, m, keys)
+		if f != nil {
+			return nil, f
+		}
+		if !keys.hasSigned(signed) {
+			return nil, newFault(ErrToken, "oidc.signature")
+		}
+	}
+	token, err := gooidc.NewVerifier(c.config.Issuer, checkedPayload(signed.UnsafePayloadWithoutVerification()), &gooidc.Config{
+		ClientID: c.config.ClientID, SupportedSigningAlgs: []string{signed.Signatures[0].Header.Algorithm},
+		Now: func() time.Time { return time.Now().Add(-clockSkew) },
+	}).Verify(ctx, raw)
+	switch {
+	case errors.As(err, new(*gooidc.TokenExpiredError)):
+		return nil, newFault(ErrToken, "oidc.expired")
+	case err != nil:
+		return nil, newFault(ErrToken, "oidc.foreign")
+	}
+	return token, nil
+}
+
+// customerOf checks that a verified token is of this trip, and reads the customer's id.
+func (c *Client) customerOf(token *gooidc.IDToken, t Trip, took time.Duration) (uint64, *fault) {
+	var claims map[string]json.RawMessage // unlike a struct's fields, its keys match only in the same case
+	if token.Claims(&claims) != nil {
+		return 0, newFault(ErrToken, "oidc.foreign")
+	}
+	var party string
+	_ = json.Unmarshal(claims["azp"], &party) // whatever else it is, it is not the client's id
+	needsParty := claims["azp"] != nil || len(token.Audience) > 1
+	authTime, err := strconv.ParseFloat(string(claims["auth_time"]), 64)
+	// Both times are the provider's, so its clock need not agree with ours.
+	ageSeconds := float64(token.IssuedAt.Unix()) - authTime
+	switch {
+	case needsParty && party != c.config.ClientID:
+		return 0, newFault(ErrToken, "oidc.party")
+	case t.Nonce == "" || token.Nonce != t.Nonce:
+		return 0, newFault(ErrToken, "oidc.nonce")
+	case err != nil || ageSeconds < -clockSkew.Seconds():
+		return 0, newFault(ErrToken, "oidc.no-auth-time")
+	case ageSeconds > (took + authTimeSlack).Seconds():
+		return 0, newFault(ErrToken, "oidc.old-sign-in")
+	case claims[c.config.Claim] == nil:
+		return 0, newFault(ErrToken, "oidc.no-claim", "claim", c.config.Claim)
+	}
+	customer, ok := parseCustomer(claims[c.config.Claim])
+	if !ok {
+		return 0, newFault(ErrToken, "oidc.bad-claim", "claim", c.config.Claim)
+	}
+	return customer, nil
+}
+
+// parseCustomer reads an id from a JSON string or number. Each id has one spelling, so that two values never name one customer.
+func parseCustomer(claim json.RawMessage) (uint64, bool) {
+	var digits string
+	if json.Unmarshal(claim, &digits) != nil {
+		digits = string(claim)
+	}
+	id, err := strconv.ParseUint(digits, 10, 64)
+	return id, err == nil && digits[0] != '0'
+}
