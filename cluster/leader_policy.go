@@ -35,6 +35,8 @@ type Policy struct {
 	AutoCeiling bool
 	// LineWaitMax is the longest expected wait for which a customer may join the line; 0 allows any.
 	LineWaitMax time.Duration
+	// ProviderRate is how many sign-ins a second the identity provider can spare according to an operator; 0 if none says.
+	ProviderRate int
 }
 
 // roomShare returns the redirect share for the waiting room. The seats that operators guarantee to express debits come
@@ -104,6 +106,7 @@ func (c *Config) policy(set *journal.Policy) Policy {
 	p := Policy{Version: set.Version, At: set.At, Reason: set.Reason, Operator: set.Operator, Shares: c.Gate.Shares, Weights: c.Gate.PartnerWeights}
 	p.Seats = c.sizing().Seats(seatsPolicy(set))
 	p.RedirectShare, p.CoreCapacity, p.AutoCeiling = DefaultRedirectShare, int(set.CoreCapacity), c.AutoCeiling
+	p.ProviderRate = int(set.ProviderRate)
 	if set.Version > 0 {
 		p.adopt(set)
 	} else if p.Shares == [gate.Classes]float64{} {

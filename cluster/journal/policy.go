@@ -30,6 +30,8 @@ const (
 	// LineWaitLeast and LineWaitMost bound the longest wait in line that operators can set.
 	LineWaitLeast = minute
 	LineWaitMost  = 24 * hour
+	// ProviderRateMax is the highest rate that operators can state for the identity provider, in sign-ins a second.
+	ProviderRateMax = 100_000
 )
 
 // Policy is what operators have set for the gate at run time. It is immutable: each change creates a new one with the
@@ -50,6 +52,8 @@ type Policy struct {
 	CoreCapacity uint32
 	// LineWaitMax is the longest expected wait for which a customer may join the line; 0 means any.
 	LineWaitMax Millis
+	// ProviderRate is how many sign-ins a second the identity provider can spare according to an operator; 0 means that none says.
+	ProviderRate uint32
 	// Weights are the weights of the partners whose weight is not 1, ordered by partner.
 	Weights  []Weight
 	Reason   string
@@ -70,13 +74,16 @@ func (m *Machine) putPolicy(c *command.PutPolicy, out *Result) {
 	switch {
 	case !ok || !m.redirectShareFits(c.RedirectShare) || m.statedBy(c) > CapacityMax || !m.signed(c.Reason, c.Operator) || !readable(c.Detail, 1, m.limits.ReasonRunes):
 		out.Verdict = BadCommand
-	case !lineWaitFits(m.lineWaitMaxBy(c)):
+	case !lineWaitFits(m.lineWaitMaxBy(c)), m.providerRateBy(c) > ProviderRateMax:
 		out.Verdict = BadCommand
 	case c.Fence != m.policy.Version:
 		out.Verdict = NotAllowed
 	default:
 		if m.lineWaitMaxBy(c) != 0 { // also if it is only stored as a request
 			m.needs(VersionLanes)
+		}
+		if m.providerRateBy(c) != 0 {
+			m.needs(VersionProvider)
 		}
 		act := Act{Verb: VerbPolicy, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: strings.Clone(c.Detail)}
 		if c.RaisesSeats && m.version >= VersionSafeguards && m.awaitApproval(&act, out) {
@@ -97,6 +104,7 @@ func (m *Machine) putPolicy(c *command.PutPolicy, out *Result) {
 			m.needs(VersionStatistics)
 		}
 		next.LineWaitMax = m.lineWaitMaxBy(c)
+		next.ProviderRate = m.providerRateBy(c)
 		m.policy = next
 		m.audit(act)
 	}
@@ -108,6 +116,14 @@ func (m *Machine) lineWaitMaxBy(c *command.PutPolicy) Millis {
 		return m.policy.LineWaitMax
 	}
 	return Millis(*c.LineWaitMaxMs)
+}
+
+// providerRateBy returns the identity provider's rate that a command leads to.
+func (m *Machine) providerRateBy(c *command.PutPolicy) uint32 {
+	if c.ProviderRate == nil || m.version < VersionProvider {
+		return m.policy.ProviderRate
+	}
+	return *c.ProviderRate
 }
 
 func lineWaitFits(wait Millis) bool {
@@ -214,4 +230,16 @@ func (t *tables) readLineWaitMax(p *parser) bool {
 	once := t.policy.LineWaitMax == 0
 	t.policy.LineWaitMax = Millis(p.atMost(uint64(LineWaitMost)))
 	return once && t.policy.LineWaitMax >= LineWaitLeast && t.policy.Version > 0 && t.newest >= VersionLanes
+}
+
+func writeProviderRate(w *snapshotWriter, policy *Policy) {
+	if policy.ProviderRate != 0 {
+		w.record(kindProviderRate, binary.AppendUvarint(nil, uint64(policy.ProviderRate)))
+	}
+}
+
+func (t *tables) readProviderRate(p *parser) bool {
+	once := t.policy.ProviderRate == 0
+	t.policy.ProviderRate = uint32(p.atMost(ProviderRateMax))
+	return once && t.policy.ProviderRate > 0 && t.policy.Version > 0 && t.newest >= VersionProvider
 }

@@ -100,6 +100,9 @@ const (
 	kindLineWaitMax
 )
 
+// kindProviderRate is the record of the identity provider's stated rate, since version 29.
+const kindProviderRate = 110
+
 // placeOf returns the rank of a kind in a snapshot.
 func placeOf(kind byte) int {
 	if kind == kindEnd {
@@ -286,6 +289,7 @@ func (l *Live) write(w *snapshotWriter, byTOTP []countedTOTP) {
 	l.book.write(w)
 	l.writeLanes(w)
 	writeLineWaitMax(w, l.policy)
+	writeProviderRate(w, l.policy)
 	w.record(kindEnd, nil)
 }
 

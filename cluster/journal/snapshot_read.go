@@ -220,6 +220,8 @@ func (t *tables) read(r *snapshotReader) {
 			ok = t.readLanes(&p) && ok
 		case kindLineWaitMax:
 			ok = t.readLineWaitMax(&p) && ok
+		case kindProviderRate:
+			ok = t.readProviderRate(&p) && ok
 		case kindEnd:
 			ok = t.requestsMatch() && t.enqueueAll() && t.enlistAll(granted) && t.outboxAddsUp() && ok
 		default:

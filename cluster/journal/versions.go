@@ -434,6 +434,8 @@ func activatePlanNeeds(c *command.ActivatePlan) versions {
 
 func putPolicyNeeds(c *command.PutPolicy) versions {
 	switch {
+	case c != nil && c.ProviderRate != nil:
+		return knownFrom(VersionProvider)
 	case c != nil && c.LineWaitMaxMs != nil:
 		return knownFrom(VersionLanes)
 	case c.GetRaisesSeats():

@@ -1614,6 +1614,7 @@ components:
         closed: {$ref: '#/components/schemas/ClosedClasses'}
         redirectShare: {type: number, minimum: 0.05, maximum: 0.95, description: "The part of the core's capacity that redirect customers get during a rush of express debits; 0.5 until it is set."}
         lineWaitMaxSeconds: {type: integer, description: "Newcomers get no place in the line if they would wait for longer. Missing unless it is set."}
+        providerRate: {type: integer, minimum: 1, maximum: 100000, description: "Sign-ins a second that the identity provider can spare, as stated by an operator. Absent if it is not stated."}
         coreCapacity: {type: integer, minimum: 1, maximum: 1000000, description: "Payments a second that the core can do, as stated by an operator. Absent if it is not stated."}
         at: {type: string, format: date-time}
         reason: {type: string}
@@ -1785,6 +1786,7 @@ components:
         seats: {type: integer, minimum: 0, maximum: 4096, description: "0 lets them follow from the stated capacity. It needs nodes with --core-seats-auto and without --core-seats."}
         closed: {$ref: '#/components/schemas/ClosedClasses'}
         lineWaitMaxSeconds: {type: integer, minimum: 0, maximum: 86400, description: "At least 60; 0 clears it. If it is left out, the present value stays. A change is refused with 409 until all nodes are upgraded."}
+        providerRate: {type: integer, minimum: 0, maximum: 100000, description: "Sign-ins a second at the identity provider; 0 clears it. If it is left out, the present value stays. A change is refused with 409 until all coordinators are upgraded."}
         redirectShare: {type: number, minimum: 0.05, maximum: 0.95, description: "With three decimal places at most. If it is left out, the present value stays. A change is refused with 409 until all coordinators are upgraded."}
         coreCapacity: {type: integer, minimum: 0, maximum: 1000000, description: "Payments a second; 0 clears it. If it is left out, the present value stays. A change is refused with 409 until all coordinators are upgraded."}
         reason: *reason

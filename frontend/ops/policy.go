@@ -25,7 +25,7 @@ func (p *port) policyOf(now cluster.Policy) Policy {
 	out := Policy{
 		Version: now.Version, Shares: make(map[string]float64), Weights: make(map[string]float64), Seats: now.Seats, SeatsMax: p.Levers.SeatsMax(), Closed: []string{},
 		At: timeOrNil(now.At), Reason: now.Reason, Operator: now.Operator, RedirectShare: now.RedirectShare, CoreCapacity: now.CoreCapacity,
-		LineWaitMaxSeconds: int(now.LineWaitMax.Seconds()),
+		LineWaitMaxSeconds: int(now.LineWaitMax.Seconds()), ProviderRate: now.ProviderRate,
 	}
 	if now.Seats == 0 {
 		out.SeatsDerived = p.Levers.Ceilings()[0]
@@ -80,6 +80,9 @@ func (p *port) setPolicy(w http.ResponseWriter, r *http.Request) {
 	}
 	if int(put.GetLineWaitMaxMs()) == 1000*now.LineWaitMaxSeconds {
 		put.LineWaitMaxMs = nil // the same
+	}
+	if int(put.GetProviderRate()) == now.ProviderRate {
+		put.ProviderRate = nil // the same
 	}
 	put.RaisesSeats = mayRaiseSeats(&now, &in) && p.Levers.Approval() // otherwise it also works during a rolling upgrade
 	cmd := &journal.Command{Body: &command.Command_PutPolicy{PutPolicy: put}}
@@ -181,6 +184,9 @@ func (p *port) approvePolicy(c *command.PutPolicy) sentences {
 	if c.LineWaitMaxMs != nil {
 		in.LineWaitMaxSeconds = new(int(*c.LineWaitMaxMs / 1000))
 	}
+	if c.ProviderRate != nil {
+		in.ProviderRate = new(int(*c.ProviderRate))
+	}
 	return policyDifferences(new(p.policyNow()), &in)
 }
 
@@ -225,6 +231,13 @@ func policyDifferences(now *Policy, in *PolicyRequest) (all sentences) {
 		all = append(all, phrase.New("effect.line-wait-any", "before", now.LineWaitMaxSeconds))
 	default:
 		all = append(all, phrase.New("effect.line-wait-max", "after", *is))
+	}
+	switch is := in.ProviderRate; {
+	case is == nil || *is == now.ProviderRate:
+	case *is == 0:
+		all = append(all, phrase.New("effect.provider-unpaced", "before", now.ProviderRate))
+	default:
+		all = append(all, phrase.New("effect.provider-rate", "after", *is))
 	}
 	switch in.Seats {
 	case now.Seats:
@@ -279,6 +292,12 @@ func policyCommand(in *PolicyRequest, known func(partner uint32) bool) (*command
 			return nil, api.Invalid("problem.line-wait-max", "value", *seconds)
 		}
 		put.LineWaitMaxMs = &millis
+	}
+	if rate := in.ProviderRate; rate != nil {
+		if *rate < 0 || *rate > journal.ProviderRateMax {
+			return nil, api.Invalid("problem.provider-rate", "n", *rate, "max", journal.ProviderRateMax)
+		}
+		put.ProviderRate = new(uint32(*rate))
 	}
 	classes := make(map[string]gate.Class)
 	for class := range gate.Class(gate.Classes) {

@@ -28,6 +28,7 @@ func (*policyCommand) Help() string {
   netbank policy set --redirect-share 0.3 --reason "most pay by mandate"
   netbank policy set --line-wait-max 5m --reason "sale on 11 November"
   netbank policy set --core-capacity 800 --reason "load test of 3 November"
+  netbank policy set --provider-rate 40 --reason "load test of the identity provider"
 
 The policy decides which calls get to the core first when not all can. It is kept in the journal: it applies on every node at once, and stays in force
 after a restart or a change of leader.
@@ -86,6 +87,9 @@ func (t *terminal) printPolicy(p *ops.Policy) {
 	if p.LineWaitMaxSeconds > 0 {
 		t.say("line      newcomers get no place if they would wait for more than %d s", p.LineWaitMaxSeconds)
 	}
+	if p.ProviderRate > 0 {
+		t.say("sign-in   the identity provider can spare %d sign-ins a second, as stated by an operator", p.ProviderRate)
+	}
 	if len(p.Weights) == 0 {
 		t.say("partners  all have weight 1")
 	}
@@ -104,7 +108,8 @@ type policySet struct {
 	Close         []string `help:"Refuse this class: confirm, express, sign-in or inquiry. Can be repeated." placeholder:"CLASS"`
 	Open          []string `help:"Accept this class again. Can be repeated." placeholder:"CLASS"`
 
-	LineWaitMax *time.Duration `help:"Give newcomers no place in the line if they would wait for longer than this, 1m to 24h; 0 clears it. Whoever waits already keeps the place."`
+	LineWaitMax  *time.Duration `help:"Give newcomers no place in the line if they would wait for longer than this, 1m to 24h; 0 clears it. Whoever waits already keeps the place."`
+	ProviderRate *int           `help:"Sign-ins a second that the identity provider can spare. The waiting room sends no more, and campaigns plan with it; 0 clears it."`
 }
 
 // Help is what `netbank policy set --help` says first.
@@ -119,8 +124,9 @@ as it is.`
 
 // Run changes what the flags name, and keeps the rest of the policy.
 func (c *policySet) Run(t *terminal) error {
-	if len(c.Share)+len(c.Weight)+len(c.Close)+len(c.Open) == 0 && c.Seats == nil && c.RedirectShare == nil && c.CoreCapacity == nil && c.LineWaitMax == nil {
-		return usage("nothing to change; give --share, --weight, --seats, --redirect-share, --core-capacity, --line-wait-max, --close or --open")
+	noNumber := c.Seats == nil && c.RedirectShare == nil && c.CoreCapacity == nil && c.LineWaitMax == nil && c.ProviderRate == nil
+	if noNumber && len(c.Share)+len(c.Weight)+len(c.Close)+len(c.Open) == 0 {
+		return usage("nothing to change; give --share, --weight, --seats, --redirect-share, --core-capacity, --line-wait-max, --provider-rate, --close or --open")
 	}
 	if share := c.RedirectShare; share != nil && (math.IsNaN(*share) || math.IsInf(*share, 0)) {
 		return usage("--redirect-share is %v; choose 0.05 to 0.95", *share)
@@ -137,6 +143,7 @@ func (c *policySet) Run(t *terminal) error {
 	}
 	next := ops.PolicyRequest{Fence: now.Version, Shares: now.Shares, Weights: now.Weights, Seats: now.Seats, Closed: now.Closed, Reason: c.Reason, RedirectShare: c.RedirectShare}
 	next.CoreCapacity = c.CoreCapacity
+	next.ProviderRate = c.ProviderRate
 	if c.LineWaitMax != nil {
 		next.LineWaitMaxSeconds = new(int(c.LineWaitMax.Seconds()))
 	}

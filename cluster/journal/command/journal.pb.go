@@ -8064,6 +8064,9 @@ type PutPolicy struct {
 	// The longest wait for which a customer may join the line; 0 clears it, and without the field the present value stays.
 	// Since version 27.
 	LineWaitMaxMs *uint32 `protobuf:"varint,12,opt,name=line_wait_max_ms,json=lineWaitMaxMs,proto3,oneof" json:"line_wait_max_ms,omitempty"`
+	// Sign-ins a second that the identity provider can spare; 0 clears it, and without the field the present value stays.
+	// Since version 29.
+	ProviderRate  *uint32 `protobuf:"varint,13,opt,name=provider_rate,json=providerRate,proto3,oneof" json:"provider_rate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8178,6 +8181,13 @@ func (x *PutPolicy) GetRaisesSeats() bool {
 func (x *PutPolicy) GetLineWaitMaxMs() uint32 {
 	if x != nil && x.LineWaitMaxMs != nil {
 		return *x.LineWaitMaxMs
+	}
+	return 0
+}
+
+func (x *PutPolicy) GetProviderRate() uint32 {
+	if x != nil && x.ProviderRate != nil {
+		return *x.ProviderRate
 	}
 	return 0
 }
@@ -13132,7 +13142,7 @@ const file_journal_proto_rawDesc = "" +
 	"\vRecordSeats\x12\x1d\n" +
 	"\n" +
 	"latency_ms\x18\x01 \x01(\rR\tlatencyMs\x12\x10\n" +
-	"\x03max\x18\x02 \x01(\rR\x03max\"\xaf\x03\n" +
+	"\x03max\x18\x02 \x01(\rR\x03max\"\xeb\x03\n" +
 	"\tPutPolicy\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x16\n" +
 	"\x06shares\x18\x02 \x03(\rR\x06shares\x12\x16\n" +
@@ -13146,9 +13156,11 @@ const file_journal_proto_rawDesc = "" +
 	"\rcore_capacity\x18\n" +
 	" \x01(\rH\x00R\fcoreCapacity\x88\x01\x01\x12!\n" +
 	"\fraises_seats\x18\v \x01(\bR\vraisesSeats\x12,\n" +
-	"\x10line_wait_max_ms\x18\f \x01(\rH\x01R\rlineWaitMaxMs\x88\x01\x01B\x10\n" +
+	"\x10line_wait_max_ms\x18\f \x01(\rH\x01R\rlineWaitMaxMs\x88\x01\x01\x12(\n" +
+	"\rprovider_rate\x18\r \x01(\rH\x02R\fproviderRate\x88\x01\x01B\x10\n" +
 	"\x0e_core_capacityB\x13\n" +
-	"\x11_line_wait_max_ms\"B\n" +
+	"\x11_line_wait_max_msB\x10\n" +
+	"\x0e_provider_rate\"B\n" +
 	"\x06Weight\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x1e\n" +
 	"\n" +

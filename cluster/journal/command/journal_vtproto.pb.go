@@ -7323,6 +7323,11 @@ func (m *PutPolicy) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ProviderRate != nil {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(*m.ProviderRate))
+		i--
+		dAtA[i] = 0x68
+	}
 	if m.LineWaitMaxMs != nil {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(*m.LineWaitMaxMs))
 		i--
@@ -14561,6 +14566,9 @@ func (m *PutPolicy) SizeVT() (n int) {
 	}
 	if m.LineWaitMaxMs != nil {
 		n += 1 + protohelpers.SizeOfVarint(uint64(*m.LineWaitMaxMs))
+	}
+	if m.ProviderRate != nil {
+		n += 1 + protohelpers.SizeOfVarint(uint64(*m.ProviderRate))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -33655,6 +33663,26 @@ func (m *PutPolicy) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.LineWaitMaxMs = &v
+		case 13:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ProviderRate", wireType)
+			}
+			var v uint32
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.ProviderRate = &v
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

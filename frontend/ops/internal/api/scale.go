@@ -160,6 +160,8 @@ type Policy struct {
 	RedirectShare float64 `json:"redirectShare,omitempty"`
 	// LineWaitMaxSeconds is the longest expected wait for which a customer may join the line; 0 allows any.
 	LineWaitMaxSeconds int `json:"lineWaitMaxSeconds,omitempty"`
+	// ProviderRate is how many sign-ins a second the identity provider can spare according to an operator; 0 if none says.
+	ProviderRate int `json:"providerRate,omitempty"`
 	// CoreCapacity is how many payments a second the core can do according to an operator; 0 if none says.
 	CoreCapacity int        `json:"coreCapacity,omitempty"`
 	At           *time.Time `json:"at,omitempty"`
@@ -168,7 +170,7 @@ type Policy struct {
 }
 
 // PolicyRequest is the body of POST /api/v1/policy. It replaces the whole policy, except for a redirect share, a
-// capacity or a longest wait that is left out.
+// capacity, a longest wait or a provider's rate that is left out.
 type PolicyRequest struct {
 	Fence   uint64             `json:"fence"` // Policy.Version as it was seen
 	Shares  map[string]float64 `json:"shares"`
@@ -182,4 +184,6 @@ type PolicyRequest struct {
 	CoreCapacity *int `json:"coreCapacity,omitempty"`
 	// LineWaitMaxSeconds is nil to keep the present value, and 0 to clear it.
 	LineWaitMaxSeconds *int `json:"lineWaitMaxSeconds,omitempty"`
+	// ProviderRate is nil to keep the present value, and 0 to clear it.
+	ProviderRate *int `json:"providerRate,omitempty"`
 }
