@@ -16,9 +16,9 @@ import (
 // from it, it is waited for only for a while, because an absence must not switch off what the newer versions are for.
 // What this node has applied, the others must be able to apply, too.
 //
-// Workers apply nothing, and count only for VersionMandates (see refusesWorker), VersionRush and VersionLanes. An old one counts
-// until its session is dropped, and a new leader waits a while for the workers that it has not heard from. Otherwise a change of the leader or a
-// broken stream would lock the old workers out in the middle of an upgrade.
+// Workers apply nothing, and count only for VersionMandates and VersionProvider (see refusesWorker), VersionRush and VersionLanes.
+// An old one counts until its session is dropped, and a new leader waits a while for the workers that it has not heard from. Otherwise
+// a change of the leader or a broken stream would lock the old workers out in the middle of an upgrade.
 func (l *leader) negotiateVersion() {
 	version := uint32(journal.VersionNewest)
 	var old []journal.NodeID
@@ -37,6 +37,8 @@ func (l *leader) negotiateVersion() {
 			understands(fs.peer.Node, journal.VersionRush-1)
 		} else if fs.peer.Journal < journal.VersionLanes { // it would turn a small partner's customers away because of a sale
 			understands(fs.peer.Node, journal.VersionLanes-1)
+		} else if fs.peer.Journal < journal.VersionProvider { // the provider's first customer would lock it out
+			understands(fs.peer.Node, journal.VersionProvider-1)
 		}
 	}
 	early := l.now-l.started < l.n.cfg.sessionTTL()

@@ -92,6 +92,23 @@ func TestOutMeansOut_RevocationsArePushedToWorkers(t *testing.T) {
 	})
 }
 
+func TestOutMeansOut_AWorkerLearnsOfTheRecoveryOfAProvidersCustomer(t *testing.T) {
+	withWorkers(t, func(t *testing.T, r *testCluster) {
+		w, _ := r.warm()
+		f := func(cmd *journal.Command, recovered bool) {
+			t.Helper()
+			r.submit(1, cmd)
+			time.Sleep(10 * time.Millisecond)
+			if c, _, err := w.Customer("carol"); err != nil || !c.ByProvider || (c.Recovered != 0) != recovered {
+				t.Errorf("after %T the worker reads %+v, %v", cmd.Body, c, err)
+			}
+		}
+		f(providerCustomer(), false)
+		recovery := &command.RecoverCustomer{Customer: 900, ByProvider: true, Reason: "theft", Operator: "ann"}
+		f(&journal.Command{Body: &command.Command_RecoverCustomer{RecoverCustomer: recovery}}, true)
+	})
+}
+
 func TestCache_ShowsAPaymentThatAnotherNodeHasConfirmed(t *testing.T) {
 	withWorkers(t, func(t *testing.T, r *testCluster) {
 		w, x := r.warm()

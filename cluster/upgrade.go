@@ -15,7 +15,7 @@ import (
 // refusedWorkerShown is how long after its last attempt a refused worker is listed. It tries far more often.
 const refusedWorkerShown = 15 * time.Second
 
-// UpgradeStatus names the nodes whose version is below journal.VersionMandates. Both lists are ordered by number.
+// UpgradeStatus names the nodes whose version is too old. Both lists are ordered by number.
 type UpgradeStatus struct {
 	// Old are the nodes for which mandates, debits, refunds and receipts wait. A follower knows only whether its leader is
 	// one.
@@ -73,16 +73,36 @@ func (o *oldNodes) admit(node journal.NodeID) {
 	delete(o.refused, node)
 }
 
-// refusesWorker returns why a worker is too old for this journal, or nil. One that does not know mandates would answer a
-// repeated debit with 404, and show a request for consent as a payment.
+// refusesWorker returns why a worker is too old for this journal, or nil.
 func (n *Node) refusesWorker(peer stream.Identity) error {
-	if peer.Role != stream.Worker || peer.Journal >= journal.VersionMandates || n.versionInUse() < journal.VersionMandates {
+	unknown := n.unknownToWorker(peer)
+	if unknown == "" {
 		n.oldNodes.admit(peer.Node)
 		return nil
 	}
-	err := fmt.Errorf("cluster: worker %d knows journal version %d, but this cluster uses version %d, with mandates; upgrade the worker", peer.Node, peer.Journal, n.versionInUse())
+	err := fmt.Errorf("cluster: worker %d knows journal version %d, but this cluster uses version %d, with %s; upgrade the worker", peer.Node, peer.Journal, n.versionInUse(), unknown)
 	if n.oldNodes.refuse(peer.Node, n.clock.elapsed()) {
 		n.logger.Warn("a worker is refused", "error", err)
 	}
 	return err
+}
+
+// unknownToWorker names what the journal has and a worker cannot serve, or returns "". One that does not know mandates would
+// answer a repeated debit with 404, and show a request for consent as a payment. One that does not know the identity provider
+// could sign in none of its customers.
+func (n *Node) unknownToWorker(peer stream.Identity) string {
+	switch {
+	case peer.Role != stream.Worker:
+		return ""
+	case peer.Journal < journal.VersionMandates && n.versionInUse() >= journal.VersionMandates:
+		return "mandates"
+	case peer.Journal < journal.VersionProvider && n.hasProviderCustomers():
+		return "customers of an identity provider"
+	}
+	return ""
+}
+
+func (n *Node) hasProviderCustomers() (has bool) {
+	n.log.View(func(m *journal.Machine) { has = m.ProviderCustomers() > 0 })
+	return has
 }

@@ -293,3 +293,49 @@ func TestUpgrade_AWorkerThatGoesBackStaysListed(t *testing.T) {
 		}
 	})
 }
+
+func providerCustomer() *journal.Command {
+	put := &command.PutCustomer{Id: 900, Username: "carol", SignIn: command.SignInWay_SIGN_IN_WAY_PROVIDER}
+	return &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: put}}
+}
+
+func TestUpgrade_TheProvidersFirstCustomerWaitsForOldWorkersAndThenKeepsThemOut(t *testing.T) {
+	withNode(t, func(t *testing.T, r *testNode) {
+		r.boot()
+		old := stream.Identity{Node: 50, Incarnation: 1, Role: stream.Worker, Journal: journal.VersionProvider - 1}
+		imports := func(want journal.Verdict) {
+			t.Helper()
+			if got, err := r.node.Submit(providerCustomer(), time.Now().Add(time.Second)); err != nil || got.Verdict != want {
+				t.Fatalf("the import got %v, %v; want %v", got.Verdict, err, want)
+			}
+		}
+		near, far := net.Pipe()
+		go func() { _ = r.node.Serve(far, 50) }()
+		link, _, err := stream.Knock(near, old, new(stream.Traffic))
+		if err != nil {
+			t.Fatal(err)
+		}
+		imports(journal.BadCommand)
+		link.Close(nil)
+		link.Wait()
+		time.Sleep(15 * time.Second)
+
+		// The version alone refuses no worker.
+		freeze := &journal.Command{Body: &command.Command_Freeze{Freeze: &command.Freeze{Customer: 1, ByProvider: true}}}
+		if got, err := r.node.Submit(freeze, time.Now().Add(time.Second)); err != nil || got.Verdict != journal.NotAllowed {
+			t.Fatal(got.Verdict, err)
+		}
+		if err := r.node.refusesWorker(old); err != nil {
+			t.Error(err)
+		}
+
+		imports(journal.Done)
+		if r.node.refusesWorker(old) == nil {
+			t.Error("the old worker is not refused")
+		}
+		old.Journal = journal.VersionProvider
+		if err := r.node.refusesWorker(old); err != nil {
+			t.Error(err)
+		}
+	})
+}

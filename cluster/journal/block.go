@@ -49,6 +49,7 @@ func (m *Machine) blockCustomer(c *command.BlockCustomer, out *Result) {
 		r.flags &^= flagBlocked
 		m.blocked--
 		m.delete(appendBlockKey(nil, r.id))
+		m.voidTickets(r.id)
 		m.emitCustomer(r.id, "unblocked")
 	}
 	out.Access = r.access()

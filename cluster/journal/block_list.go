@@ -173,6 +173,9 @@ func blockNeeds[B interface {
 }
 
 func recoveryNeeds(c *command.RecoverCustomer) versions {
+	if c.GetByProvider() {
+		return knownFrom(VersionProvider)
+	}
 	if c.GetPhoneOnly() {
 		return knownFrom(VersionSafeguards)
 	}

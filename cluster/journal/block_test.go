@@ -21,9 +21,15 @@ func TestOutMeansOut_BlockedCustomerGetsNoGrantAndNoSession(t *testing.T) {
 		blocked, before := map[CustomerID]bool{}, map[CustomerID]Epoch{} // the newest session at the last block
 		walk(t, newSmall(), func(s step) {
 			if c := s.cmd.GetBlockCustomer(); c != nil && s.result.Verdict == Done {
-				if blocked[CustomerID(c.Customer)] = c.On; c.On {
+				remains := len(s.m.Blocks(CustomerID(c.Customer))) > 0 // a freeze or a recovery's block may stand beside it
+				if blocked[CustomerID(c.Customer)] = c.On || remains; c.On {
 					before[CustomerID(c.Customer)] = s.result.Access.Epoch
 				}
+			}
+			// The random recoveries are those of the provider's customers.
+			if who := CustomerID(max(s.cmd.GetFreeze().GetCustomer(), s.cmd.GetRecoverCustomer().GetCustomer())); who != 0 && s.result.Verdict == Done {
+				blocked[who] = true
+				before[who] = s.result.Access.Epoch
 			}
 			if a := s.cmd.GetAuthorise(); a != nil && Epoch(a.SessionEpoch) <= before[CustomerID(a.Customer)] {
 				if s.result.Verdict == Done {

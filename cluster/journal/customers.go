@@ -117,6 +117,11 @@ func (m *Machine) signIn(c *command.SignIn, out *Result) {
 	if r == nil {
 		return
 	}
+	if m.signsInAtProvider(r.id) {
+		m.emitSignIn(r.id, "password", "refused", "provider")
+		out.Verdict, out.Access = NotAllowed, r.access()
+		return
+	}
 	if m.version >= VersionPassword && len(c.Checked) > 0 {
 		record, ok := m.stored(r.id)
 		if !ok {
@@ -198,6 +203,10 @@ func (m *Machine) factorPassed(c *command.FactorPassed, out *Result) {
 	}
 	if !r.access().InForce(Epoch(c.GetSessionEpoch()), m.now) {
 		out.Verdict, out.Access = NoSession, r.access()
+		return
+	}
+	if c.Factor == command.Factor_FACTOR_PASSWORD && m.signsInAtProvider(r.id) {
+		out.Verdict, out.Access = NotAllowed, r.access()
 		return
 	}
 	if m.version >= VersionPassword && c.Factor == command.Factor_FACTOR_PASSWORD {
@@ -287,6 +296,9 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	m.indexIBANs(record.Accounts, old.Accounts)
 	m.tierCounts.replace(&old, &record)
 	m.putRecord(&record)
+	if !known && record.ByProvider { // a removal may have forgotten which tickets were used
+		m.voidTickets(id)
+	}
 	m.putUsername(&record)
 	m.recordLine(c.Line, plan, customerHistoryKey(id), known)
 }
@@ -577,9 +589,7 @@ func (m *Machine) putRecord(c *Customer) {
 	if c.Protection != (Protection{}) {
 		m.needs(VersionSecurity)
 	}
-	if c.ByProvider {
-		m.needs(VersionProvider)
-	}
+	m.countProviderCustomer(c)
 	m.touchCustomer(PartRecord, c.ID)
 	m.noteTier(c)
 	m.key = appendCustomerKey(m.key[:0], c.ID)

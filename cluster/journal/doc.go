@@ -73,6 +73,12 @@
 // of field 37 are an epoch, which BumpEpoch raises at the beginning and after a restore from a backup. Clusters that
 // share a core keep to different ranges of epochs (RaiseReferenceRange).
 //
+// # Customers of an identity provider
+//
+// They have no password, and only an import gives them one. SignInByProvider begins their sessions, and takes the ticket of a
+// trip once, by its time: it must be newer than the customer's last sign-in, sign-out, unblock, reset of factors and move, and
+// than the last restore. A recovery leaves them blocked, because the journal cannot replace the password at the provider.
+//
 // # Commands and versions
 //
 // commands.go has the table of all commands: for each, the method that applies it, the version since which nodes know

@@ -295,6 +295,7 @@ func (m *Machine) resetFactors(c *command.ResetFactors, out *Result) {
 		return
 	}
 	m.dropFactors(r, "operator")
+	m.voidTickets(r.id)
 	m.guardReset(r.id, CredentialPhone) // the lost device may also get the codes
 	out.Access = r.access()
 	detail := "customer " + strconv.FormatUint(c.Customer, 10)

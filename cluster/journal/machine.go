@@ -437,8 +437,11 @@ const (
 	keyPhoneInDoubt    = 'j' // + customer: empty value
 )
 
+// keyProviderCustomers holds how many customers sign in at the identity provider.
+const keyProviderCustomers = 'H'
+
 // MayBeMissing reports whether look-ups of such a key of the Store often find nothing. The record of a customer is there,
-// because it is only looked up if the customer is known.
+// because only the import of a new one looks it up for a customer who is not known.
 func MayBeMissing(key []byte) bool { return key[0] != keyCustomer }
 
 // IsRequestKey reports whether a key of the Store is an idempotency key. They are random, and nearly every look-up of one

@@ -97,8 +97,9 @@ func (m *Machine) voidChallenges(id CustomerID, f *factors, before Millis) {
 	m.keepFactors(id, f)
 }
 
-// signedOut keeps assertions that were made before a sign-out from signing in after it (OutMeansOut).
+// signedOut keeps assertions and tickets that were made before a sign-out from signing in after it (OutMeansOut).
 func (m *Machine) signedOut(id CustomerID) {
+	m.voidTickets(id)
 	if m.version < VersionSignIn {
 		return
 	}

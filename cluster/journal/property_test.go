@@ -65,7 +65,7 @@ func (c *commandGenerator) command() *Command {
 func (c *commandGenerator) body() any {
 	n, id := c.payment()
 	who := uint64(c.number(1, 2, "customer"))
-	switch c.number(0, 52, "kind") {
+	switch c.number(0, 54, "kind") {
 	case 0, 1, 2, 3:
 		return c.creation(n, id)
 	case 4:
@@ -132,6 +132,8 @@ func (c *commandGenerator) body() any {
 		return c.doubt(id)
 	case 51, 52:
 		return c.reconciliation(id)
+	case 53, 54:
+		return c.atProvider(who)
 	}
 	return c.member()
 }

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +11,7 @@ import (
 
 // recoverCustomer takes an account back from a thief in one step, so that nothing of the thief's is granted after it. The
 // command names only what stays: whatever the thief has added since the operator looked is ended too. Payments that were
-// authorised before go on.
+// authorised before go on. A customer of the identity provider gets no code, and stays blocked until an operator unblocks.
 func (m *Machine) recoverCustomer(c *command.RecoverCustomer, out *Result) {
 	if out.Verdict = m.checkRecovery(c); out.Verdict != Done {
 		return
@@ -21,26 +22,46 @@ func (m *Machine) recoverCustomer(c *command.RecoverCustomer, out *Result) {
 	}
 	id, replaces := CustomerID(c.Customer), Credentials(c.Replaces)|CredentialPassword
 	act := Act{Verb: VerbRecover, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason)}
-	act.Detail = fmt.Sprintf("customer %d, replaced %v", id, replaces)
 	record, ok := m.stored(id)
+	act.Detail = fmt.Sprintf("customer %d, replaced %s", id, cmp.Or(record.reportable(replaces).String(), "nothing"))
 	if !ok || m.awaitApproval(&act, out) {
 		return
 	}
 	m.replaceFactors(&record, c, replaces)
 	m.countOldHash(record.OldHash, false)
 	record.PasswordSealed, record.PasswordChanged, record.OldHash, record.RehashedFrom = c.PasswordSealed, 0, false, nil
+	if record.ByProvider {
+		record.Recovered = max(m.now, record.Recovered+1)
+	}
 	m.putRecord(&record)
 
 	r := m.editAccess(c.Customer, out)
 	passkeys, revoked := m.dropFactors(r, "recovery"), m.revokeAll(id, c.KeepMandates...)
-	m.issueResetCode(id, c.CodeDigest)
 	act.Detail += fmt.Sprintf(", removed-passkeys %d, revoked-mandates %d, kept-mandates %d", passkeys, revoked, len(m.mandates.of(id)))
 	m.audit(act)
+	switch {
+	case !record.ByProvider:
+		m.issueResetCode(id, c.CodeDigest)
+		m.unblockRecovered(c, out)
+	case !r.access().Blocked: // the thief may still know the password at the provider
+		m.blockCustomer(&command.BlockCustomer{Customer: c.Customer, On: true, Reason: recoveredReason, Operator: c.Operator}, out)
+	}
+	out.Access = r.access()
+}
+
+// unblockRecovered ends the block that a recovery names, if there is one.
+func (m *Machine) unblockRecovered(c *command.RecoverCustomer, out *Result) {
+	id := CustomerID(c.Customer)
 	unblock := &command.BlockCustomer{Customer: c.Customer, Number: m.Blocks(id).EndedBy(c).GetNumber(), Reason: c.Reason, Operator: c.Operator}
 	if unblock.Number != 0 || !m.listsBlocks() && c.UnblockMs != 0 && m.Block(id).At == Millis(c.UnblockMs) {
 		m.blockCustomer(unblock, out)
 	}
-	out.Access = r.access()
+}
+
+// reportable leaves out the password of the provider's customer. A recovery only protects it, against an old file that moves
+// the customer back.
+func (c *Customer) reportable(replaced Credentials) Credentials {
+	return replaced &^ CredentialPassword.only(c.ByProvider)
 }
 
 // replaceFactors revokes what a recovery replaces, and puts its factors into the record, which the caller stores.
@@ -55,14 +76,18 @@ func (m *Machine) replaceFactors(record *Customer, c *command.RecoverCustomer, r
 	}
 	record.Protected |= replaces
 	record.Stale |= record.Resets & replaces
-	m.emitCredentials(record.ID, replaces, "recovery")
+	m.emitCredentials(record.ID, record.reportable(replaces), "recovery")
 }
 
-// checkRecovery returns Done, or why the command is refused. KeyConflict means that the id has gone to another person.
+// checkRecovery returns Done, or why the command is refused. KeyConflict means that the id has gone to another person, or
+// that the customer has moved to or from the identity provider.
 func (m *Machine) checkRecovery(c *command.RecoverCustomer) Verdict {
 	l := &m.limits
 	setsPassword := len(c.GetCodeDigest()) == ResetDigestSize && len(c.PasswordSealed) > 0
 	complete := setsPassword || c.GetPhoneOnly()
+	if c.GetByProvider() {
+		complete = len(c.CodeDigest) == 0 && len(c.PasswordSealed) == 0
+	}
 	if !m.signed(c.GetReason(), c.GetOperator()) || !complete || c.Replaces > uint32(credentialsAll) ||
 		max(len(c.PasswordSealed), len(c.TotpSealed), len(c.PhoneSealed)) > l.SealedBytes ||
 		len(c.KeepMandates) > l.MandatesOfOne || slices.ContainsFunc(c.KeepMandates, func(id []byte) bool { return len(id) != len(MandateID{}) }) {
@@ -72,6 +97,8 @@ func (m *Machine) checkRecovery(c *command.RecoverCustomer) Verdict {
 	case !known || m.access.cells.at(m.access.index[CustomerID(c.Customer)]).removed():
 		return NotFound
 	case !access.Epoch.SamePerson(Epoch(c.SessionEpoch)):
+		return KeyConflict
+	case !c.PhoneOnly && c.ByProvider != m.signsInAtProvider(CustomerID(c.Customer)):
 		return KeyConflict
 	}
 	return Done

@@ -23,7 +23,7 @@ func (m *Machine) rehashPassword(c *command.RehashPassword, out *Result) {
 	if !ok {
 		return
 	}
-	if sha256.Sum256(record.PasswordSealed) != [sha256.Size]byte(c.Replaces) {
+	if record.ByProvider || sha256.Sum256(record.PasswordSealed) != [sha256.Size]byte(c.Replaces) {
 		out.Verdict = NotAllowed
 		return
 	}
@@ -35,6 +35,9 @@ func (m *Machine) rehashPassword(c *command.RehashPassword, out *Result) {
 
 // hasPassword reports whether the customer's sealed password has this SHA-256, or had it before it was rehashed.
 func (c *Customer) hasPassword(checked []byte) bool {
+	if c.ByProvider { // or the digest of no bytes would be a password
+		return false
+	}
 	sum := sha256.Sum256(c.PasswordSealed)
 	return bytes.Equal(sum[:], checked) || bytes.Equal(c.RehashedFrom, checked)
 }

@@ -49,7 +49,8 @@ func (m *Machine) dropResetCode(id CustomerID) {
 
 // resetPassword sets a password without the present one, for a reset code or a passkey, which it uses up. It ends the
 // session and begins none. Without a password it only checks. A blocked customer's password stays: the block may be the bank's
-// answer to a code that it gave to the wrong caller.
+// answer to a code that it gave to the wrong caller. Only a right code or passkey learns, by NotAllowed, that the customer
+// signs in at the identity provider.
 func (m *Machine) resetPassword(c *command.ResetPassword, out *Result) {
 	if !m.wellFormedReset(c) {
 		out.Verdict = BadCommand
@@ -76,6 +77,10 @@ func (m *Machine) resetPassword(c *command.ResetPassword, out *Result) {
 		return
 	}
 	out.Access = r.access()
+	if m.signsInAtProvider(r.id) {
+		out.Verdict = NotAllowed
+		return
+	}
 	if out.Access.Blocked || c.Passkey != nil && out.Access.Lanes[LaneOneTimeCode].LockedUntil(m.now) != 0 {
 		out.Verdict = Locked
 		return

@@ -28,8 +28,8 @@ const (
 	// by authenticator codes, 6 no closed contradictions, 7 no blocked customers, 8 no guesses at codes by message, 9
 	// nothing that a batch of VersionCores has written, 10 nothing of VersionMandates, 11 nothing of VersionStatistics,
 	// 12 nothing of VersionSignIn, 13 no typing time, 14 nothing of VersionSecurity, 15 nothing of VersionArchive,
-	// 16 nothing of VersionRush, and 17 nothing of VersionLanes.
-	snapshotVersion = 18
+	// 16 nothing of VersionRush, 17 nothing of VersionLanes, and 18 nothing of VersionProvider.
+	snapshotVersion = 19
 	frameMax        = 64 << 10 // the largest contents of a frame
 	snapshotRecord  = 64 << 10 // the longest record
 )

@@ -48,8 +48,8 @@ func (m *Machine) issueSupportCode(c *command.IssueResetCode, out *Result) {
 }
 
 // ResetCodeVerdict returns Done if a reset code from support can help the customer now. Otherwise it returns NotFound, Locked
-// (a block), FactorRefused (no second factor), NotAllowed (a change within FactorAgeMin, or a recovery that waits), Held
-// (changes have not been recorded for that long), or OverLimit (no attempt is left).
+// (a block), FactorRefused (no second factor), NotAllowed (a customer of the identity provider, a change within FactorAgeMin,
+// or a recovery that waits), Held (changes have not been recorded for that long), or OverLimit (no attempt is left).
 func (m *Machine) ResetCodeVerdict(id CustomerID) Verdict {
 	c, known := m.customer(id)
 	access, _ := m.Access(id)
@@ -62,6 +62,8 @@ func (m *Machine) ResetCodeVerdict(id CustomerID) Verdict {
 	switch {
 	case !known:
 		return NotFound
+	case c.ByProvider:
+		return NotAllowed
 	case access.Blocked:
 		return Locked
 	case len(c.Passkeys)+len(c.PhoneSealed)+len(c.TOTPSealed) == 0:

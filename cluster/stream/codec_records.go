@@ -17,6 +17,7 @@ func PutCustomer(c *journal.Customer) *wire.Customer {
 		OldHash:           c.OldHash, RehashedFrom: c.RehashedFrom,
 		Protected: uint32(c.Protected), Resets: uint32(c.Resets), Stale: uint32(c.Stale),
 		CodesPausedUntilMs: int64(c.Codes.PausedUntil),
+		ByProvider:         c.ByProvider, RecoveredMs: int64(c.Recovered),
 	}
 	for _, s := range c.Codes.Sent {
 		w.Codes = append(w.Codes, &wire.SentCode{Subject: s.Subject[:], Number: s.Number, FirstMs: int64(s.First), LastMs: int64(s.Last), Messages: s.Messages})
@@ -56,6 +57,7 @@ func TakeCustomer(w *wire.Customer) (c journal.Customer) {
 		OldHash:         w.OldHash, RehashedFrom: w.RehashedFrom,
 		Protection: journal.Protection{Protected: journal.Credentials(w.Protected), Resets: journal.Credentials(w.Resets), Stale: journal.Credentials(w.Stale)},
 		Codes:      journal.Codes{PausedUntil: journal.Millis(w.CodesPausedUntilMs)},
+		ByProvider: w.ByProvider, Recovered: journal.Millis(w.RecoveredMs),
 	}
 	for _, s := range w.Codes {
 		code := journal.SentCode{Number: s.GetNumber(), First: journal.Millis(s.GetFirstMs()), Last: journal.Millis(s.GetLastMs()), Messages: s.GetMessages()}

@@ -287,7 +287,7 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $value }} workers are refused, because their version does not know mandates'
+          summary: '{{ $value }} workers are refused, because their version is too old'
           action: netbank status names them. Upgrade netbank there, and on standby machines
       - alert: NetbankExpiresSoon
         # NetbankCertificateExpires has the nodes' own certificates. No join token lasts more than a week.

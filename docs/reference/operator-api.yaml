@@ -2904,11 +2904,11 @@ components:
             problem: {type: string}
         upgrade:
           type: object
-          description: Nodes whose version does not know mandates. Missing if this node knows of none.
+          description: Nodes whose version is too old. Missing if this node knows of none.
           additionalProperties: false
           properties:
             old: {type: array, items: {type: integer}, description: "They keep mandates, debits and refunds off. A follower knows only of its leader."}
-            refused: {type: array, items: {type: integer}, description: "Workers that this node turns away, because mandates are on."}
+            refused: {type: array, items: {type: integer}, description: "Workers that this node turns away, because the bank has mandates or customers of an identity provider."}
         proposals:
           type: array
           description: Decisions about payments that wait for a second operator.

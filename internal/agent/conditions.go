@@ -20,7 +20,7 @@ func (a *Agent) conditions() []health.Condition {
 		a.config.Log.Conditions(), a.refusedSecretConditions(), a.nameServerConditions(), a.identity.Load().Conditions(),
 		coreConditions(a.link), riskConditions(a.risk.Load()), a.sheddingConditions(), a.contentionConditions(), a.selfTestConditions(), proxyConditions(a.arrivals.listeners),
 		a.standbyConditions(), a.joinTokenConditions(), a.approvalConditions(), a.referenceRangeConditions(), a.driftConditions(),
-		a.journalConditions(), a.clockConditions(),
+		a.journalConditions(), a.clockConditions(), a.missingProviderConditions(),
 	)
 }
 
@@ -84,6 +84,20 @@ func (a *Agent) referenceRangeConditions() []health.Condition {
 		return []health.Condition{health.New("node.reference-range-lower", "want", want, "now", now)}
 	}
 	return nil
+}
+
+// missingProviderConditions says that some customers cannot sign in at this node. A worker has no journal to tell it, but its
+// settings differ from the leader's.
+func (a *Agent) missingProviderConditions() (all []health.Condition) {
+	if a.config.HasProvider() {
+		return nil
+	}
+	_ = a.node.View(func(m *journal.Machine) {
+		if n := m.ProviderCustomers(); n > 0 {
+			all = append(all, health.New("node.provider-not-configured", "n", n))
+		}
+	})
+	return all
 }
 
 // oldKeysNeeded returns why old key-encryption keys must stay although no secret needs them; nil: they need not.

@@ -62,6 +62,7 @@ var table = []Row{
 	row("proxy-untrusted", Warning, Node, "node.untrusted-proxy"),
 	row("reference-range-ignored", Warning, Node, "node.reference-range-lower"),
 	row("reference-range-pending", Note, Node, "node.reference-range-waits"),
+	row("provider-not-configured", Warning, Node, "node.provider-not-configured"),
 	row("approval-flag-ignored", Note, Node, "advice.approval-flag"),
 	row("drill", Note, Node, "node.drill"),
 

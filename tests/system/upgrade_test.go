@@ -313,7 +313,7 @@ func TestUpgrade_MandatesBeginWhenTheLastNodeIsNew(t *testing.T) {
 	refused := ops.Upgrade{Refused: number(worker)}
 	u.restart(u.old, worker)
 	u.awaitUpgrade(u.leader, refused)
-	u.Operate(0, []string{"status"}, fmt.Sprint("their version does not know mandates: node ", refused.Refused[0]))
+	u.Operate(0, []string{"status"}, fmt.Sprint("their version is too old for this bank: node ", refused.Refused[0]))
 	u.Operate(0, []string{"cluster", "status"}, "is a worker that is refused")
 	if u.Answers(worker.ReadyURL()) {
 		t.Error("the old worker is ready")

@@ -4951,6 +4951,8 @@ type Customer struct {
 	Stale              uint32      `protobuf:"varint,32,opt,name=stale,proto3" json:"stale,omitempty"`
 	Codes              []*SentCode `protobuf:"bytes,33,rep,name=codes,proto3" json:"codes,omitempty"`
 	CodesPausedUntilMs int64       `protobuf:"varint,34,opt,name=codes_paused_until_ms,json=codesPausedUntilMs,proto3" json:"codes_paused_until_ms,omitempty"`
+	ByProvider         bool        `protobuf:"varint,35,opt,name=by_provider,json=byProvider,proto3" json:"by_provider,omitempty"`
+	RecoveredMs        int64       `protobuf:"varint,36,opt,name=recovered_ms,json=recoveredMs,proto3" json:"recovered_ms,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -5135,6 +5137,20 @@ func (x *Customer) GetCodes() []*SentCode {
 func (x *Customer) GetCodesPausedUntilMs() int64 {
 	if x != nil {
 		return x.CodesPausedUntilMs
+	}
+	return 0
+}
+
+func (x *Customer) GetByProvider() bool {
+	if x != nil {
+		return x.ByProvider
+	}
+	return false
+}
+
+func (x *Customer) GetRecoveredMs() int64 {
+	if x != nil {
+		return x.RecoveredMs
 	}
 	return 0
 }
@@ -6025,7 +6041,7 @@ const file_stream_proto_rawDesc = "" +
 	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\x12)\n" +
 	"\x04lock\x18\x1a \x01(\v2\x15.netbank.stream.BlockR\x04lock\x12%\n" +
 	"\x0efinal_webhooks\x18\x1b \x01(\bR\rfinalWebhooks\x12-\n" +
-	"\x12symmetric_webhooks\x18\x1c \x01(\bR\x11symmetricWebhooks\"\xbc\x06\n" +
+	"\x12symmetric_webhooks\x18\x1c \x01(\bR\x11symmetricWebhooks\"\x80\a\n" +
 	"\bCustomer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12'\n" +
@@ -6050,7 +6066,10 @@ const file_stream_proto_rawDesc = "" +
 	"\x06resets\x18\x1f \x01(\rR\x06resets\x12\x14\n" +
 	"\x05stale\x18  \x01(\rR\x05stale\x12.\n" +
 	"\x05codes\x18! \x03(\v2\x18.netbank.stream.SentCodeR\x05codes\x121\n" +
-	"\x15codes_paused_until_ms\x18\" \x01(\x03R\x12codesPausedUntilMs\"\x8c\x01\n" +
+	"\x15codes_paused_until_ms\x18\" \x01(\x03R\x12codesPausedUntilMs\x12\x1f\n" +
+	"\vby_provider\x18# \x01(\bR\n" +
+	"byProvider\x12!\n" +
+	"\frecovered_ms\x18$ \x01(\x03R\vrecoveredMs\"\x8c\x01\n" +
 	"\bSentCode\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\fR\asubject\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x03R\x06number\x12\x19\n" +

@@ -4345,6 +4345,25 @@ func (m *Customer) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 			dAtA[i] = 0xe2
 		}
 	}
+	if m.RecoveredMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RecoveredMs))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xa0
+	}
+	if m.ByProvider {
+		i--
+		if m.ByProvider {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x98
+	}
 	if m.CodesPausedUntilMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.CodesPausedUntilMs))
 		i--
@@ -6821,6 +6840,12 @@ func (m *Customer) SizeVT() (n int) {
 	}
 	if m.CodesPausedUntilMs != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.CodesPausedUntilMs))
+	}
+	if m.ByProvider {
+		n += 3
+	}
+	if m.RecoveredMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RecoveredMs))
 	}
 	if len(m.Headroom) > 0 {
 		for _, e := range m.Headroom {
@@ -18590,6 +18615,45 @@ func (m *Customer) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.CodesPausedUntilMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 35:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ByProvider", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.ByProvider = bool(v != 0)
+		case 36:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RecoveredMs", wireType)
+			}
+			m.RecoveredMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RecoveredMs |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
