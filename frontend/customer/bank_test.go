@@ -60,6 +60,8 @@ type fixture struct {
 	logs        *bytes.Buffer
 	sessionLogs bytes.Buffer
 	metrics     *prometheus.Registry
+
+	passkeysBesideProvider bool // for serve
 }
 
 // refused returns how many refusals with this code the metric counts.
@@ -168,7 +170,7 @@ func (h *fixture) serve(public string) *fixture {
 
 		Directory: h.bank, Opener: h.kek, Sealer: h.kek, Breached: []session.Breached{known{"trustno1"}},
 		Listed: []session.Breached{known{"trustno1"}}, Bank: "Example Bank", Params: session.Cheap, AllowCheapHash: true, Registerer: h.metrics,
-		Limits: session.Limits{HashWorkers: 2, HashQueue: 8, CacheEntries: 100},
+		Limits: session.Limits{HashWorkers: 2, HashQueue: 8, CacheEntries: 100}, PasskeysBesideProvider: h.passkeysBesideProvider,
 	})
 	if err != nil {
 		t.Fatal(err)
