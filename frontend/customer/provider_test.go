@@ -72,6 +72,7 @@ func (i *identity) serve(h *fixture) *fixture {
 		Issuer: issuer, ClientID: "netbank", Secret: func() string { return "secret" }, Claim: "customer_id", PublicURL: h.pages.PublicURL, Transport: i,
 	})
 	h.pages.Provider.Probe(context.Background())
+	i.exchanges.Store(0) // the probe has tried the secret
 	var err error
 	if h.handler, err = h.pages.Handler(); err != nil {
 		h.t.Fatal(err)
@@ -99,6 +100,9 @@ func (h *fixture) moveToProvider(id journal.CustomerID) {
 	for _, a := range c.Accounts {
 		put.Accounts = append(put.Accounts, &command.Account{Number: a.Number, Currency: a.Currency, Label: a.Label})
 	}
+	_ = h.bank.View(func(m *journal.Machine) {
+		put.Line = &command.ImportLine{Base: m.CustomerBase(id).Digest(), Operator: "li", Reason: "the move"}
+	})
 	h.bank.Must(&journal.Command{Body: &command.Command_PutCustomer{PutCustomer: put}})
 	h.bank.Skip(time.Minute)
 }
@@ -415,7 +419,7 @@ func TestProvider_FreezesWithoutASessionEvenWhileAThiefSignsIn(t *testing.T) {
 		departure := thief.departs(thief.open("/sign-in"))
 		h.close(true)
 		h.bank.line.ProviderFull = true
-		v.travels("/freeze", "bert").wantName(t, "freeze; why=freeze-later")
+		i.traveller(t, h.browser()).travels("/freeze", "bert").wantName(t, "freeze; why=freeze-later")
 		back := v.types(v.departs(v.open("/freeze")), "anna")
 		thief.open(thief.types(departure, "anna")).wantName(t, "payments")
 		v.open(back).wantName(t, "frozen")

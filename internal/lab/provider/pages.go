@@ -93,5 +93,9 @@ func (p *Provider) signOut(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	http.SetCookie(w, &http.Cookie{Name: userCookie, Path: "/", MaxAge: -1})
-	http.Redirect(w, r, p.config.SignedOutURL, http.StatusSeeOther)
+	back := p.config.SignedOutURL
+	if state := r.FormValue("state"); state != "" {
+		back += "?state=" + url.QueryEscape(state)
+	}
+	http.Redirect(w, r, back, http.StatusSeeOther)
 }
