@@ -41,7 +41,7 @@ func (i *identity) RoundTrip(r *http.Request) (*http.Response, error) {
 		time.Sleep(i.delay)
 	}
 	w := httptest.NewRecorder()
-	i.ServeHTTP(w, r)
+	i.ServeHTTP(w, r.Clone(r.Context()))
 	return w.Result(), nil
 }
 
