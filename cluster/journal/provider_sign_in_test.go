@@ -2,6 +2,7 @@ package journal
 
 import (
 	"crypto/sha256"
+	"os"
 	"strings"
 	"testing"
 
@@ -390,4 +391,51 @@ func TestOutMeansOut_ATicketSignsInAtMostOnceAndNotAfterAWayOut(t *testing.T) {
 			}
 		}
 	})
+}
+
+// As with TestRecordedJournalsReplay: if this fails, do not record again.
+func TestRecordedJournalAndSnapshotOfVersion29(t *testing.T) {
+	const fixture, snapshot = "testdata/journal-v29-provider", "testdata/snapshot-v19.bin"
+	const moved, added, returned = 91, 92, 93
+	if *record {
+		recordOn(t, "testdata/journal-v28-clean-up", fixture, func(b *bank, apply func(body any)) {
+			signIn := func(who uint64) {
+				b.now += second
+				apply(&command.SignInByProvider{Customer: who, IssuedMs: int64(b.now)})
+			}
+			apply(customer(moved, "moved"))
+			apply(b.moving(moved, true))
+			signIn(moved)
+			access, _ := b.m.Access(moved)
+			apply(&command.EndSession{Customer: moved, SessionEpoch: uint64(access.Epoch)})
+			apply(&command.RecoverCustomer{Customer: moved, ByProvider: true, Reason: "theft", Operator: "ann"})
+			b.now += second
+			apply(blocking(moved, false))
+			apply(&command.ResetFactors{Customer: moved, Reason: "lost", Operator: "ann"})
+			signIn(moved)
+
+			line := customer(added, "added")
+			line.SignIn, line.PasswordSealed = command.SignInWay_SIGN_IN_WAY_PROVIDER, nil
+			apply(b.compared(line))
+			apply(&command.Freeze{Customer: added, ByProvider: true})
+
+			apply(customer(returned, "returned"))
+			apply(b.moving(returned, true))
+			apply(b.moving(returned, false))
+
+			put := policy(b.m.Policy().Version)
+			put.ProviderRate = new(uint32(60))
+			apply(put)
+		})
+		if err := os.WriteFile(snapshot, snapshotOf(t, replayed(t, fixture)).Bytes(), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	m := replayedAndRestored(t, fixture, snapshot)
+	if c, _ := m.CustomerByID(moved); !c.ByProvider || c.Recovered == 0 || len(c.PasswordSealed) > 0 {
+		t.Errorf("the customer who has moved is %+v", c)
+	}
+	if !m.Block(added).Frozen() || m.ProviderCustomers() != 2 || m.Policy().ProviderRate != 60 {
+		t.Errorf("the block is %+v, the provider has %d customers, and the policy is %+v", m.Block(added), m.ProviderCustomers(), m.Policy())
+	}
 }
