@@ -53,7 +53,7 @@ func newChecker(c config.Config) *checker {
 	return &checker{Agent: &Agent{config: c, logger: slog.New(slog.DiscardHandler)}}
 }
 
-// Check tests a configuration and the files and addresses that it names. It changes nothing and connects to nothing.
+// Check tests a configuration and the files and addresses that it names. It changes nothing and connects only to the identity provider.
 func Check(ctx context.Context, c config.Config) []Finding {
 	wrong := errors.Join(c.IsolateDrill(), archiving.CheckSuperseded(&c), errors.Join(c.Mistakes()...)) // before c is copied: it completes the flags
 	k := newChecker(c)
@@ -66,6 +66,7 @@ func Check(ctx context.Context, c config.Config) []Finding {
 	k.checkCertificates()
 	k.checkListeners()
 	k.checkNames(ctx)
+	k.checkIdentity(ctx)
 	for _, note := range c.SafeguardsOff() {
 		k.add(SeverityNote, "%s", note)
 	}

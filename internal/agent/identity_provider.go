@@ -3,7 +3,9 @@ package agent
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"netbank/frontend/egress"
@@ -46,4 +48,23 @@ func (a *Agent) newIdentityClient(secret func() string, proxy *egress.Proxy) *oi
 		Issuer: c.OIDCIssuer, ClientID: c.OIDCClientID, Secret: secret, SecretInBody: c.OIDCSecretInBody, Claim: c.OIDCCustomerClaim,
 		Scopes: c.OIDCScopes, PublicURL: c.CustomerURL, Transport: transport, Explain: egress.Failure, Logger: a.logger,
 	})
+}
+
+// checkIdentity asks the identity provider. Its outage is only a warning, because it must not keep a node from being installed.
+func (k *checker) checkIdentity(ctx context.Context) {
+	c := &k.config
+	secret, secretErr := c.OIDCSecret()
+	proxy, proxyErr := c.Proxy()
+	if !c.HasProvider() || errors.Join(c.CheckIdentityProvider(), secretErr, proxyErr) != nil {
+		return // other checks say why
+	}
+	base := strings.TrimSuffix(c.CustomerURL, "/")
+	k.add(SeverityOK, "register at the identity provider: the return address %s, and the signed-out address %s", base+oidc.ReturnPath, base+oidc.SignedOutPath)
+	mistakes, doubts := k.newIdentityClient(func() string { return secret }, proxy).Check(ctx)
+	if doubts != nil {
+		k.add(SeverityWarning, "%v", doubts)
+	}
+	if !k.failed(mistakes) && doubts == nil {
+		k.add(SeverityOK, "--oidc-issuer: the provider answers, and does not refuse the client; only a sign-in can show that its tokens have %s", c.OIDCCustomerClaim)
+	}
 }

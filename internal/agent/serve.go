@@ -32,10 +32,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	if err != nil {
 		return err
 	}
-	if err := a.openRisk(); err != nil {
-		return err
-	}
-	if err := a.openIdentity(ctx); err != nil {
+	if err := errors.Join(a.openRisk(), a.openIdentity(ctx)); err != nil {
 		return err
 	}
 	pages, err := customer.New(customer.Config{
@@ -116,15 +113,19 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	group.Go(func() error { a.measurePressure(ctx, d); return nil })
 	group.Go(func() error { a.runLoadShedding(ctx); return nil })
 	group.Go(func() error { a.trackOutlier(ctx); return nil })
-	if d.filesNote != "" {
-		a.logger.Warn("bank: " + d.filesNote)
-	}
-	if c.HidesCustomers() {
-		a.logger.Warn("bank: " + config.HiddenCustomers)
-	}
+	a.warnAboutListeners(d)
 	a.open.Store(true)
 	ready()
 	return group.Wait()
+}
+
+func (a *Agent) warnAboutListeners(d *listeners) {
+	if d.filesNote != "" {
+		a.logger.Warn("bank: " + d.filesNote)
+	}
+	if a.config.HidesCustomers() {
+		a.logger.Warn("bank: " + config.HiddenCustomers)
+	}
 }
 
 // awaitQueue returns when the confirmations and codes that are queued at this node have ended, or after the limit.

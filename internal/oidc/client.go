@@ -13,6 +13,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/oauth2"
+
+	"netbank/cluster/phrase"
 )
 
 // The paths below the customers' address that the provider must know.
@@ -24,8 +26,8 @@ const (
 const (
 	// ExchangesMax is the most codes that a node exchanges at once. Further returns wait.
 	ExchangesMax = 64
-	// IdentifyTimeout bounds Identify, with that wait.
-	IdentifyTimeout = 9 * time.Second
+	// identifyTimeout bounds Identify, with that wait.
+	identifyTimeout = 9 * time.Second
 )
 
 // Reasons why a trip names no customer. No error of this package holds a code, a token, a secret or a claim's value.
@@ -106,14 +108,14 @@ func (c *Client) SignInURL(t Trip, state, language string) (string, error) {
 	if !c.Up() {
 		return "", ErrUnavailable
 	}
-	return c.authorizationURL(c.metadata.Load(), t, state, language, "login"), nil
+	return c.authorizationURL(c.metadata.Load(), t, state, language), nil
 }
 
 // authorizationURL names no response_mode, because the code flow answers by query unless it is told otherwise.
-func (c *Client) authorizationURL(m *metadata, t Trip, state, language, prompt string) string {
+func (c *Client) authorizationURL(m *metadata, t Trip, state, language string) string {
 	options := []oauth2.AuthCodeOption{
 		oauth2.S256ChallengeOption(t.Verifier), oauth2.SetAuthURLParam("nonce", t.Nonce),
-		oauth2.SetAuthURLParam("prompt", prompt), oauth2.SetAuthURLParam("max_age", "0"),
+		oauth2.SetAuthURLParam("prompt", "login"), oauth2.SetAuthURLParam("max_age", "0"),
 	}
 	if language != "" {
 		options = append(options, oauth2.SetAuthURLParam("ui_locales", language))
@@ -138,7 +140,7 @@ func (c *Client) SignOutURL() string {
 // Identify exchanges the code of a return, and returns the id of the customer whom the provider names. issuer is the return's
 // parameter iss, and may be empty. took is the time since the browser was sent. Identify returns within ten seconds.
 func (c *Client) Identify(t Trip, code, issuer string, took time.Duration) (uint64, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), IdentifyTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), identifyTimeout)
 	defer cancel()
 	customer, f := c.identify(ctx, t, code, issuer, took)
 	c.returns.WithLabelValues(f.result()).Inc()
@@ -151,16 +153,16 @@ func (c *Client) Identify(t Trip, code, issuer string, took time.Duration) (uint
 func (c *Client) identify(ctx context.Context, t Trip, code, issuer string, took time.Duration) (uint64, *fault) {
 	m := c.metadata.Load()
 	if m == nil {
-		return 0, newFault(ErrUnavailable, "oidc.not-reached")
+		return 0, &fault{ErrUnavailable, phrase.New("oidc.not-reached")}
 	}
 	if expected := issuer != "" || m.ReturnsIssuer; expected && issuer != c.config.Issuer { // RFC 9207
-		return 0, newFault(ErrToken, "oidc.return-issuer")
+		return 0, &fault{ErrToken, phrase.New("oidc.return-issuer")}
 	}
 	select {
 	case c.exchanges <- struct{}{}:
 		defer func() { <-c.exchanges }()
 	case <-ctx.Done():
-		return 0, newFault(ErrUnavailable, "oidc.busy")
+		return 0, &fault{ErrUnavailable, phrase.New("oidc.busy")}
 	}
 	raw, f := c.exchange(ctx, m, code, t.Verifier)
 	if f != nil && f.kind == ErrCode {
@@ -210,9 +212,9 @@ func (c *Client) exchange(ctx context.Context, m *metadata, code, verifier strin
 	switch {
 	case status >= http.StatusInternalServerError:
 	case reason == "invalid_grant", reason == "invalid_request" && status == http.StatusBadRequest:
-		return "", newFault(ErrCode, "oidc.code", "code", reason)
+		return "", &fault{ErrCode, phrase.New("oidc.code", "code", reason)}
 	case reason == "invalid_client", reason == "unauthorized_client", reason == "unsupported_grant_type", status == http.StatusUnauthorized:
-		return "", newFault(ErrUnavailable, keyClientRefused, "status", status, "code", reason)
+		return "", &fault{ErrUnavailable, phrase.New(keyClientRefused, "status", status, "code", reason)}
 	}
 	return "", badStatus(m.TokenURL, status)
 }

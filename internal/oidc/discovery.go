@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"netbank/cluster/phrase"
 )
 
 // DiscoveryPath is where a provider describes itself, below its issuer.
@@ -62,12 +64,12 @@ func (c *Client) discover(ctx context.Context) (*metadata, *fault) {
 		return nil, badAnswer(address)
 	}
 	if m.Issuer != c.config.Issuer {
-		return nil, newFault(ErrUnavailable, keyIssuerDiffers, "ours", strconv.Quote(c.config.Issuer), "theirs", strconv.Quote(m.Issuer))
+		return nil, &fault{ErrUnavailable, phrase.New(keyIssuerDiffers, "ours", strconv.Quote(c.config.Issuer), "theirs", strconv.Quote(m.Issuer))}
 	}
 	endpoints := [][2]string{{"authorization_endpoint", m.SignInURL}, {"token_endpoint", m.TokenURL}, {"jwks_uri", m.KeysURL}}
 	for _, e := range endpoints {
 		if CheckURL(e[1]) != nil {
-			return nil, newFault(ErrUnavailable, keyEndpoint, "name", e[0])
+			return nil, &fault{ErrUnavailable, phrase.New(keyEndpoint, "name", e[0])}
 		}
 	}
 	if CheckURL(m.SignOutURL) != nil {

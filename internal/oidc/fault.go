@@ -22,10 +22,6 @@ type fault struct {
 	why  *phrase.Phrase
 }
 
-func newFault(kind error, key string, args ...any) *fault {
-	return &fault{kind, phrase.New(key, args...)}
-}
-
 func (f *fault) Error() string { return f.kind.Error() + ": " + f.why.String() }
 
 func (f *fault) Unwrap() error { return f.kind }
@@ -46,26 +42,25 @@ func (f *fault) result() string {
 func (c *Client) noAnswer(address string, err error) *fault {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return newFault(ErrUnavailable, "oidc.timeout", "url", address)
+		return &fault{ErrUnavailable, phrase.New("oidc.timeout", "url", address)}
 	case c.config.Explain == nil:
 		return badAnswer(address)
 	}
-	return newFault(ErrUnavailable, "oidc.no-answer", "url", address, "error", c.config.Explain(err))
+	return &fault{ErrUnavailable, phrase.New("oidc.no-answer", "url", address, "error", c.config.Explain(err))}
 }
 
 func badAnswer(address string) *fault {
-	return newFault(ErrUnavailable, "oidc.bad-answer", "url", address)
+	return &fault{ErrUnavailable, phrase.New("oidc.bad-answer", "url", address)}
 }
 
 func badStatus(address string, status int) *fault {
-	return newFault(ErrUnavailable, "oidc.status", "url", address, "status", status)
+	return &fault{ErrUnavailable, phrase.New("oidc.status", "url", address, "status", status)}
 }
 
-// standardCode returns an error code of RFC 6749 or OpenID Connect, and "-" for any other text, which may quote the request.
+// standardCode returns an error code of RFC 6749, section 5.2, and "-" for any other text, which may quote the request.
 func standardCode(code string) string {
 	standard := []string{
 		"invalid_request", "invalid_client", "invalid_grant", "invalid_scope", "unauthorized_client", "unsupported_grant_type",
-		"unsupported_response_type", "access_denied", "login_required", "interaction_required",
 	}
 	if slices.Contains(standard, code) {
 		return code

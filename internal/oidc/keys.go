@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// KeysLifetime is how long fetched keys are trusted, and so how long a withdrawn one still works. Probes fetch them after half of it.
-	KeysLifetime = 10 * time.Minute
+	// keysLifetime is how long fetched keys are trusted, and so how long a withdrawn one still works. Probes fetch them after half of it.
+	keysLifetime = 10 * time.Minute
 	// keysPause is the least time between two fetches.
 	keysPause = time.Second
 )
@@ -33,7 +33,7 @@ type keySet struct {
 
 // hasSigned reports whether one of the keys has made the signature.
 func (s *keySet) hasSigned(signed *jose.JSONWebSignature) bool {
-	if time.Since(s.asked) >= KeysLifetime {
+	if time.Since(s.asked) >= keysLifetime {
 		return false
 	}
 	id := signed.Signatures[0].Header.KeyID

@@ -10,16 +10,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/oauth2"
 
+	"netbank/cluster/phrase"
 	"netbank/internal/health"
 )
 
 const (
-	// ProbeEvery is the pause after a good probe.
-	ProbeEvery = 5 * time.Second
+	// probeEvery is the pause after a good probe.
+	probeEvery = 5 * time.Second
 	// probeAgain is the pause after one that has failed.
 	probeAgain = time.Second
-	// FailedProbesMax failures in a row mean that the provider is down. A single one may come from a provider that is busy.
-	FailedProbesMax = 3
+	// failedProbesMax failures in a row mean that the provider is down. A single one may come from a provider that is busy.
+	failedProbesMax = 3
 	// failedUsersMax users in a row whose returns fail are a condition. A few may simply not be customers.
 	failedUsersMax = 5
 )
@@ -28,9 +29,10 @@ const (
 func (c *Client) Run(ctx context.Context) {
 	defer c.http.CloseIdleConnections()
 	for ctx.Err() == nil {
-		pause := ProbeEvery
+		pause := probeEvery
 		if !c.Probe(ctx) {
 			pause = probeAgain
+			c.http.CloseIdleConnections() // after a failover they may be dead, and each would cost a time-out
 		}
 		select {
 		case <-time.After(pause):
@@ -56,7 +58,7 @@ func (c *Client) Probe(ctx context.Context) bool {
 		return true
 	}
 	c.failedProbes++
-	if c.failedProbes == FailedProbesMax {
+	if c.failedProbes == failedProbesMax {
 		c.up.Store(false)
 		c.config.Logger.Error("oidc: the identity provider is down; its customers cannot sign in", "error", f.why.String())
 	}
@@ -84,14 +86,14 @@ func (c *Client) probe(ctx context.Context) *fault {
 // probeKeys fails only once the keys in memory are of no use.
 func (c *Client) probeKeys(ctx context.Context, m *metadata) *fault {
 	old := c.keys.Load()
-	if len(old.keys) > 0 && time.Since(old.asked) < KeysLifetime/2 {
+	if len(old.keys) > 0 && time.Since(old.asked) < keysLifetime/2 {
 		return nil
 	}
 	fresh, f := c.refreshKeys(ctx, m, old)
 	switch {
 	case f == nil && len(fresh.keys) == 0:
-		return newFault(ErrUnavailable, keyNoKey, "url", m.KeysURL)
-	case len(old.keys) > 0 && time.Since(old.asked) < KeysLifetime:
+		return &fault{ErrUnavailable, phrase.New(keyNoKey, "url", m.KeysURL)}
+	case len(old.keys) > 0 && time.Since(old.asked) < keysLifetime:
 		return nil
 	}
 	return f

@@ -9,6 +9,8 @@ import (
 
 	gooidc "github.com/coreos/go-oidc/v3/oidc"
 	"github.com/go-jose/go-jose/v4"
+
+	"netbank/cluster/phrase"
 )
 
 const (
@@ -27,7 +29,7 @@ func (p checkedPayload) VerifySignature(context.Context, string) ([]byte, error)
 func (c *Client) verify(ctx context.Context, m *metadata, raw string) (*gooidc.IDToken, *fault) {
 	signed, err := jose.ParseSignedCompact(raw, algorithms)
 	if err != nil {
-		return nil, newFault(ErrToken, "oidc.unsigned")
+		return nil, &fault{ErrToken, phrase.New("oidc.unsigned")}
 	}
 	if keys := c.keys.Load(); !keys.hasSigned(signed) {
 		keys, f := c.refreshKeys(ctx, m, keys)
@@ -35,7 +37,7 @@ func (c *Client) verify(ctx context.Context, m *metadata, raw string) (*gooidc.I
 			return nil, f
 		}
 		if !keys.hasSigned(signed) {
-			return nil, newFault(ErrToken, "oidc.signature")
+			return nil, &fault{ErrToken, phrase.New("oidc.signature")}
 		}
 	}
 	token, err := gooidc.NewVerifier(c.config.Issuer, checkedPayload(signed.UnsafePayloadWithoutVerification()), &gooidc.Config{
@@ -44,9 +46,9 @@ func (c *Client) verify(ctx context.Context, m *metadata, raw string) (*gooidc.I
 	}).Verify(ctx, raw)
 	switch {
 	case errors.As(err, new(*gooidc.TokenExpiredError)):
-		return nil, newFault(ErrToken, "oidc.expired")
+		return nil, &fault{ErrToken, phrase.New("oidc.expired")}
 	case err != nil:
-		return nil, newFault(ErrToken, "oidc.foreign")
+		return nil, &fault{ErrToken, phrase.New("oidc.foreign")}
 	}
 	return token, nil
 }
@@ -55,7 +57,7 @@ func (c *Client) verify(ctx context.Context, m *metadata, raw string) (*gooidc.I
 func (c *Client) customerOf(token *gooidc.IDToken, t Trip, took time.Duration) (uint64, *fault) {
 	var claims map[string]json.RawMessage // unlike a struct's fields, its keys match only in the same case
 	if token.Claims(&claims) != nil {
-		return 0, newFault(ErrToken, "oidc.foreign")
+		return 0, &fault{ErrToken, phrase.New("oidc.foreign")}
 	}
 	var party string
 	_ = json.Unmarshal(claims["azp"], &party) // whatever else it is, it is not the client's id
@@ -65,19 +67,19 @@ func (c *Client) customerOf(token *gooidc.IDToken, t Trip, took time.Duration) (
 	ageSeconds := float64(token.IssuedAt.Unix()) - authTime
 	switch {
 	case needsParty && party != c.config.ClientID:
-		return 0, newFault(ErrToken, "oidc.party")
+		return 0, &fault{ErrToken, phrase.New("oidc.party")}
 	case t.Nonce == "" || token.Nonce != t.Nonce:
-		return 0, newFault(ErrToken, "oidc.nonce")
+		return 0, &fault{ErrToken, phrase.New("oidc.nonce")}
 	case err != nil || ageSeconds < -clockSkew.Seconds():
-		return 0, newFault(ErrToken, "oidc.no-auth-time")
+		return 0, &fault{ErrToken, phrase.New("oidc.no-auth-time")}
 	case ageSeconds > (took + authTimeSlack).Seconds():
-		return 0, newFault(ErrToken, "oidc.old-sign-in")
+		return 0, &fault{ErrToken, phrase.New("oidc.old-sign-in")}
 	case claims[c.config.Claim] == nil:
-		return 0, newFault(ErrToken, "oidc.no-claim", "claim", c.config.Claim)
+		return 0, &fault{ErrToken, phrase.New("oidc.no-claim", "claim", c.config.Claim)}
 	}
 	customer, ok := parseCustomer(claims[c.config.Claim])
 	if !ok {
-		return 0, newFault(ErrToken, "oidc.bad-claim", "claim", c.config.Claim)
+		return 0, &fault{ErrToken, phrase.New("oidc.bad-claim", "claim", c.config.Claim)}
 	}
 	return customer, nil
 }

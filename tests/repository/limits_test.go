@@ -111,6 +111,10 @@ var limitSources = map[string]string{
 	"host names whose last address is kept":              "internal/dialer namesMax",
 	"connections between nodes":                          "cluster/peer Limits.PerNode Limits.Exchanges",
 	"open files that a node reserves for itself":         "internal/agent/host ownFilesMax",
+
+	"returns from the identity provider that are checked at once": "internal/oidc ExchangesMax identifyTimeout",
+	"failed probes of the identity provider in a row":             "internal/oidc failedProbesMax RequestTimeout",
+	"how long the identity provider's keys are kept":              "internal/oidc keysLifetime",
 }
 
 func TestEverythingIsBounded_ThePageOfLimitsHasTheValuesOfTheCode(t *testing.T) {

@@ -32,7 +32,7 @@ func stringOf(e ast.Node) (text string, ok bool) {
 
 func TestPhrases_CodeAndCatalogAgree(t *testing.T) {
 	literals, calls := map[string]bool{health.KeyNodeWarns: true, health.KeyNodeNotReady: true}, 0
-	for _, p := range list(t, "./cluster/...", "./frontend/...", "./internal/agent/...") {
+	for _, p := range list(t, "./cluster/...", "./frontend/...", "./internal/agent/...", "./internal/oidc") {
 		for _, name := range p.GoFiles {
 			set := token.NewFileSet()
 			file, err := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)

@@ -79,6 +79,9 @@ const secretFile = "internal/secretfile"
 // outliers is one too, because the agent decides what the members' reports carry.
 const outliers = "internal/outlier"
 
+// identityClient is one too, because the pages use it and the agent runs it.
+const identityClient = "internal/oidc"
+
 // authenticator simulates a customer's device, and knows nothing of the bank.
 const authenticator = "session/passkeytest"
 
@@ -88,7 +91,7 @@ const passwordHash = "session/derive"
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, sizing, conditions, timeText, dialer, secretFile, outliers, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, sizing, conditions, timeText, dialer, secretFile, outliers, identityClient, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -104,10 +107,11 @@ func TestImportsRunOneWay(t *testing.T) {
 		"cluster":         {"cluster/journal", "cluster/gate", waitingRules, sizing, timeText, dialer, secretFile, outliers},
 		"session":         {"cluster/journal", "cluster/gate", passwordHash},
 		passwordHash:      {},
-		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, conditions, dialer},
+		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, conditions, dialer, identityClient},
 		waitingRules:      {"cluster/gate", "cluster/journal"},
 		sizing:            {"cluster/gate"},
 		conditions:        {"cluster"}, // for phrases
+		identityClient:    {"cluster", conditions},
 		timeText:          {},
 		yamlReader:        {},
 		"core-adapter":    {yamlReader, dialer},
@@ -120,7 +124,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		"bench":           {"core-adapter", "cluster/gate", waitingRules, sizing, authenticator, passwordHash}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
 			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, dialer, authenticator, passwordHash,
-			secretFile, outliers,
+			secretFile, outliers, identityClient,
 		},
 	}
 	allowed["cmd"] = append([]string{"internal"}, allowed["internal"]...)

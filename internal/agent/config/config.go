@@ -155,7 +155,7 @@ func (c *Config) Mistakes() []error {
 	wrong := []error{
 		CheckHostPort("--customer-addr", c.CustomerAddr), CheckHostPort("--partner-addr", c.PartnerAddr), CheckHostPort("--operator-addr", c.OperatorAddr),
 		c.checkOperator(), c.checkCustomerURL(), FlagError("--proxy-from", proxies), c.checkCluster(), c.checkAutoscaler(), c.CheckFactors(),
-		c.checkPartners(), c.checkRisk(), c.checkIdentityProvider(), c.checkEvents(), c.checkArchive(), c.CoreConnection.Check(), c.CheckCapacity(),
+		c.checkPartners(), c.checkRisk(), c.CheckIdentityProvider(), c.checkEvents(), c.checkArchive(), c.CoreConnection.Check(), c.CheckCapacity(),
 	}
 	refuse := func(format string, args ...any) { wrong = append(wrong, exit.Usage(format, args...)) }
 	if c.MetricsAddr != "" {

@@ -24,8 +24,8 @@ type IdentityProvider struct {
 // HasProvider reports whether customers can sign in at an identity provider.
 func (c *Config) HasProvider() bool { return c.OIDCIssuer != "" }
 
-// checkIdentityProvider refuses invalid flags.
-func (f *IdentityProvider) checkIdentityProvider() error {
+// CheckIdentityProvider refuses invalid flags.
+func (f *IdentityProvider) CheckIdentityProvider() error {
 	texts := f.OIDCIssuer + f.OIDCClientID + f.OIDCSecretFile + f.OIDCCustomerClaim + f.OIDCPasswordURL
 	if texts == "" && len(f.OIDCScopes) == 0 && !f.OIDCSecretInBody && !f.OIDCPasskeys {
 		return nil

@@ -43,8 +43,6 @@ func (p *Provider) signIn(w http.ResponseWriter, r *http.Request) {
 		show(w, r, http.StatusBadRequest, page{Alert: "unregistered"})
 	case q.Get("response_type") != "code" || q.Get("code_challenge_method") != "S256" || q.Get("code_challenge") == "":
 		http.Redirect(w, r, back("error", "invalid_request"), http.StatusSeeOther)
-	case q.Get("prompt") == "none":
-		http.Redirect(w, r, back("error", "login_required"), http.StatusSeeOther)
 	case r.Method != http.MethodPost:
 		show(w, r, http.StatusOK, form)
 	default:
