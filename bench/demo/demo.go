@@ -31,6 +31,8 @@ type Demo struct {
 	Customers []Identity `json:"customers"`
 	// Sandbox is missing if the bank is none.
 	Sandbox Sandbox `json:"sandbox,omitzero"`
+	// Provider is missing if all customers sign in with a password.
+	Provider Provider `json:"provider,omitzero"`
 	// Balancer and Nodes are present only for a cluster.
 	Balancer *Balancer `json:"balancer,omitempty"`
 	Nodes    []Node    `json:"nodes,omitempty"`
@@ -93,6 +95,11 @@ type Sandbox struct {
 	URL string `json:"url"` // of the API reference; it ends with a slash, and the call "confirm" is below it
 }
 
+// Provider is the simulated identity provider.
+type Provider struct {
+	URL string `json:"url"` // http://host:port
+}
+
 // Operator is the operator's port.
 type Operator struct {
 	URL       string `json:"url"`
@@ -119,6 +126,8 @@ type Identity struct {
 	Accounts []string `json:"accounts"`
 	// Professional says that the customer has the professional edition, tier 0. All others have the mass edition, tier 1.
 	Professional bool `json:"professional,omitempty"`
+	// ByProvider says that the user name and password are for the form of the identity provider, and not for the bank's.
+	ByProvider bool `json:"byProvider,omitempty"`
 }
 
 // ErrVersion means that the file has a version that this program does not know.

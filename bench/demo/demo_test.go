@@ -45,7 +45,7 @@ func TestSchemaNamesEveryField(t *testing.T) {
 	if err := json.Unmarshal(text, &schema); err != nil {
 		t.Fatal(err)
 	}
-	written, err := json.Marshal(Demo{Balancer: new(Balancer), Nodes: []Node{{}}, Sandbox: Sandbox{URL: "/"}, Entrances: []Entrance{{}}, Files: map[string]string{"ca.pem": ""}})
+	written, err := json.Marshal(Demo{Balancer: new(Balancer), Nodes: []Node{{}}, Sandbox: Sandbox{URL: "/"}, Provider: Provider{URL: "/"}, Entrances: []Entrance{{}}, Files: map[string]string{"ca.pem": ""}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestSchemaNamesEveryField(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name := range fields {
-		optional := name == "balancer" || name == "nodes" || name == "sandbox" || name == "entrances" || name == "files"
+		optional := name == "balancer" || name == "nodes" || name == "sandbox" || name == "entrances" || name == "files" || name == "provider"
 		if _, ok := schema.Properties[name]; !ok || slices.Contains(schema.Required, name) == optional {
 			t.Errorf("schema.json does not require %q as the file has it", name)
 		}

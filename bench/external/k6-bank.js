@@ -14,7 +14,7 @@ const partners = new SharedArray('partners', () => {
   if (version !== 1) throw new Error(`demo.json has version ${version}, this script reads 1`);
   return [partner];
 });
-export const customers = new SharedArray('customers', () => JSON.parse(open(`${dir}/demo.json`)).customers);
+export const customers = new SharedArray('customers', () => JSON.parse(open(`${dir}/demo.json`)).customers.filter((who) => !who.byProvider));
 export const partner = partners[0];
 
 const demoTerms = {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -39,6 +40,7 @@ type Site struct {
 	merchant string // URLs that lead back to the merchant begin with it
 	timeout  time.Duration
 	wait     func(time.Duration) // sleeps while the customer is in the line
+	provider *provider           // nil: the bank has none
 }
 
 // NewSite returns the customer pages of the bank that a demo.json describes.
@@ -54,11 +56,20 @@ func NewSite(d *demo.Demo, o Options) (*Site, error) {
 	if base.Scheme == "https" {
 		config = &tls.Config{RootCAs: o.Roots, ServerName: base.Hostname()}
 	}
-	return &Site{client: o.client(base.Host, config), base: base, merchant: d.Partner.RedirectURI, timeout: o.Timeout, wait: time.Sleep}, nil
+	s := &Site{client: o.client(base.Host, config), base: base, merchant: d.Partner.RedirectURI, timeout: o.Timeout, wait: time.Sleep}
+	if s.provider, err = newProvider(d.Provider.URL, o); err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 // Close closes idle connections.
-func (s *Site) Close() { s.client.CloseIdleConnections() }
+func (s *Site) Close() {
+	s.client.CloseIdleConnections()
+	if s.provider != nil {
+		s.provider.client.CloseIdleConnections()
+	}
+}
 
 // Told is what the bank's last page told the customer about a payment.
 type Told string
@@ -89,7 +100,8 @@ type Customer struct {
 	site     *Site
 	who      demo.Identity
 	codes    *Authenticator
-	cookies  []cookie
+	cookies  jar // of the bank
+	foreign  jar // of its identity provider
 	asked    codeRequest
 	Language string // value of Accept-Language; if empty, the header is not sent
 	Last     string // status and path of the last page shown, such as "503 /pay/…/busy", without the query
@@ -100,9 +112,14 @@ type Customer struct {
 	// Consent needs one of these two. Pay uses the passkey wherever a page asks for one.
 	Inbox   Inbox
 	Passkey PasskeyDevice
+	// ByProvider makes the customer sign in at the bank's identity provider, if the page has a link to it.
+	ByProvider bool
 }
 
 type cookie struct{ name, value string }
+
+// jar has a browser's cookies for one host.
+type jar []cookie
 
 // NewCustomer returns a customer of the site with the given user name, password and TOTP seed.
 func (s *Site) NewCustomer(who demo.Identity) (*Customer, error) {
@@ -110,7 +127,7 @@ func (s *Site) NewCustomer(who demo.Identity) (*Customer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Customer{site: s, who: who, codes: codes}, nil
+	return &Customer{site: s, who: who, codes: codes, ByProvider: who.ByProvider}, nil
 }
 
 // Username returns the customer's user name.
@@ -136,7 +153,10 @@ func (c *Customer) Cookie(name string) string {
 }
 
 // Forget deletes the browser's cookies, so that the next request starts without a session.
-func (c *Customer) Forget() { c.cookies = c.cookies[:0] }
+func (c *Customer) Forget() {
+	c.cookies = nil
+	c.foreign = nil
+}
 
 // CodeWait returns the time until an unused one-time code is available, or 0 if there is one now.
 func (c *Customer) CodeWait(now time.Time) time.Duration {
@@ -145,39 +165,40 @@ func (c *Customer) CodeWait(now time.Time) time.Duration {
 	return wait
 }
 
-func (c *Customer) keep(resp *fasthttp.Response) {
+func (j *jar) keep(resp *fasthttp.Response) {
 	for _, raw := range resp.Header.Cookies() {
 		k := fasthttp.AcquireCookie()
 		if k.ParseBytes(raw) == nil {
-			c.set(string(k.Key()), string(k.Value()), k.MaxAge() < 0 || !k.Expire().Equal(fasthttp.CookieExpireUnlimited) && k.Expire().Before(time.Now()))
+			j.set(string(k.Key()), string(k.Value()), k.MaxAge() < 0 || !k.Expire().Equal(fasthttp.CookieExpireUnlimited) && k.Expire().Before(time.Now()))
 		}
 		fasthttp.ReleaseCookie(k)
 	}
 }
 
-func (c *Customer) set(name, value string, gone bool) {
-	for i := range c.cookies {
-		if c.cookies[i].name != name {
-			continue
-		}
-		if gone || value == "" {
-			c.cookies = append(c.cookies[:i], c.cookies[i+1:]...)
-		} else {
-			c.cookies[i].value = value
-		}
-		return
-	}
+func (j *jar) set(name, value string, gone bool) {
+	*j = slices.DeleteFunc(*j, func(k cookie) bool { return k.name == name })
 	if !gone && value != "" {
-		c.cookies = append(c.cookies, cookie{name, value})
+		*j = append(*j, cookie{name, value})
 	}
 }
+
+// hostOf returns the client, the cookies and the origin for an address.
+func (c *Customer) hostOf(address string) (*fasthttp.HostClient, *jar, string) {
+	if p := c.site.provider; p.serves(address) {
+		return p.client, &c.foreign, p.origin
+	}
+	return c.site.client, &c.cookies, c.site.origin()
+}
+
+func (s *Site) origin() string { return s.base.Scheme + "://" + s.base.Host }
 
 // request returns a request with the browser's cookies.
 func (c *Customer) request(method, address string, body []byte) *fasthttp.Request {
 	req := fasthttp.AcquireRequest()
 	req.SetRequestURI(address)
 	req.Header.SetMethod(method)
-	for _, k := range c.cookies {
+	_, cookies, origin := c.hostOf(address)
+	for _, k := range *cookies {
 		req.Header.SetCookie(k.name, k.value)
 	}
 	if c.Language != "" {
@@ -185,7 +206,7 @@ func (c *Customer) request(method, address string, body []byte) *fasthttp.Reques
 	}
 	if body != nil {
 		req.Header.SetContentType("application/x-www-form-urlencoded")
-		req.Header.Set("Origin", c.site.base.Scheme+"://"+c.site.base.Host)
+		req.Header.Set("Origin", origin)
 		req.SetBodyRaw(body)
 	}
 	return req
@@ -210,14 +231,15 @@ func (c *Customer) load(method, address string, body []byte) (*Page, error) {
 	defer fasthttp.ReleaseResponse(resp)
 	for range redirectsMax {
 		req := c.request(method, address, body)
-		err := c.site.client.DoTimeout(req, resp, c.site.timeout)
+		client, cookies, _ := c.hostOf(address)
+		err := client.DoTimeout(req, resp, c.site.timeout)
 		fasthttp.ReleaseRequest(req)
 		if err != nil {
 			return nil, fmt.Errorf("flow: %s %s: %w", method, pathOf(address), err)
 		}
-		c.keep(resp)
+		cookies.keep(resp)
 		if next := resp.Header.Peek("Location"); resp.StatusCode()/100 == 3 && len(next) > 0 {
-			if address, err = resolve(address, string(next)); err != nil {
+			if address, err = c.site.redirect(address, string(next)); err != nil {
 				return nil, err
 			}
 			method, body = "GET", nil
@@ -227,7 +249,7 @@ func (c *Customer) load(method, address string, body []byte) (*Page, error) {
 		page.Name = string(resp.Header.Peek("Netbank-Page"))
 		page.refresh(string(resp.Header.Peek("Refresh")))
 		ParsePage(page)
-		c.Last = strconv.Itoa(page.Status) + " " + strings.TrimPrefix(pathOf(address), c.site.base.Scheme+"://"+c.site.base.Host)
+		c.Last = strconv.Itoa(page.Status) + " " + strings.TrimPrefix(pathOf(address), c.site.origin())
 		return page, nil
 	}
 	return nil, fmt.Errorf("%w: more than %d redirects from %s", ErrLost, redirectsMax, pathOf(address))
@@ -337,11 +359,11 @@ func (c *Customer) Pay(link string, twice bool) (Told, error) {
 	return ToldOther, err
 }
 
-// stand waits in the line until it is the customer's turn. Like a browser, it loads the page again when the page says
-// so.
+// stand waits in the line until it is the customer's turn, or until the identity provider can take the customer. Like a
+// browser, it loads the page again when the page says so.
 func (c *Customer) stand(page *Page) (*Page, error) {
 	stood := time.Duration(0)
-	for looks := 0; page.inLine(); looks++ {
+	for looks := 0; page.inLine() || page.awaitsProvider(); looks++ {
 		if stood += page.In; stood > lineMax || looks >= looksMax {
 			return page, fmt.Errorf("%w within %v", ErrLine, lineMax)
 		}
@@ -404,11 +426,19 @@ func refusedSignIn(p *Page) error {
 	return ErrSignIn
 }
 
-// signIn sends the password, after a pause if the bank was too busy for the last try.
+// signIn signs in from a page that asks for a password, after a pause if the bank was too busy for the last try.
 func (c *Customer) signIn(page *Page, f *Form) (*Page, error) {
 	if page.why() == "sign-in-busy" {
 		c.site.wait(busyPause)
 	}
+	if c.ByProvider && page.Provider != "" {
+		return c.signInAtProvider(page)
+	}
+	return c.SendPassword(page, f)
+}
+
+// SendPassword fills in the customer's user name and password, sends the form and follows redirects.
+func (c *Customer) SendPassword(page *Page, f *Form) (*Page, error) {
 	if name := f.field("username"); name != nil {
 		name.Value = c.who.Username
 	}
@@ -441,7 +471,7 @@ func (c *Customer) click(page *Page, f *Form, twice bool) (*Page, error) {
 	}
 	// The second click uses another connection with the same cookies. Cookies that it receives are dropped.
 	second := *c
-	second.cookies = append([]cookie(nil), c.cookies...)
+	second.cookies = slices.Clone(c.cookies)
 	done := make(chan error, 1)
 	go func() {
 		_, err := second.Submit(page, f)

@@ -22,6 +22,8 @@ type Page struct {
 	Links  []string // as written in the page
 	Again  string   // where the page's Refresh header leads; empty if it has none
 	In     time.Duration
+	// Provider is the link to the bank's identity provider, as written in the page; empty if there is none.
+	Provider string
 }
 
 // lookMax limits the time after which a page may reload itself.
@@ -49,6 +51,13 @@ func (p *Page) why() string {
 // inLine reports whether the page will look by itself at a place in the waiting line. It shows the place, or says that the
 // place cannot be looked up now.
 func (p *Page) inLine() bool { return strings.HasSuffix(pathOf(p.Again), "/wait") }
+
+// awaitsProvider reports whether the page reloads itself until the identity provider can take the customer.
+func (p *Page) awaitsProvider() bool {
+	step, _, _ := strings.Cut(p.Name, ";")
+	held := step == "provider-busy" || step == "provider-down"
+	return held && p.Again != ""
+}
 
 // undecided reports whether the page is the result of a payment that can still be cancelled. If it reloads itself, the
 // confirmation is in the queue. Otherwise it was lost.
@@ -113,6 +122,7 @@ func (p *Page) Offers() *Form {
 // understand, and it never fails.
 func ParsePage(p *Page) {
 	p.Forms, p.Links = p.Forms[:0], p.Links[:0]
+	p.Provider = ""
 	inForm := false
 	for tokens := html.NewTokenizer(bytes.NewReader(p.Body)); ; {
 		switch tokens.Next() {
@@ -126,6 +136,9 @@ func ParsePage(p *Page) {
 				tokens.NextIsNotRawText()
 			case t.Data == "a" && attribute(t, "href") != "":
 				p.Links = append(p.Links, attribute(t, "href"))
+				if attribute(t, "id") == "provider" {
+					p.Provider = attribute(t, "href")
+				}
 			case t.Data == "form":
 				p.Forms, inForm = append(p.Forms, Form{Action: attribute(t, "action"), Method: strings.ToUpper(cmp.Or(attribute(t, "method"), "GET"))}), true
 			case inForm && (t.Data == "input" || t.Data == "button"):

@@ -54,8 +54,9 @@ type bank struct {
 	users    map[string]bool
 	first    int // number of the first payment
 	forgets  bool
-	texting  *texting // nil: customers have authenticators
-	frame    string   // is part of every page
+	texting  *texting          // nil: customers have authenticators
+	provider http.RoundTripper // of the first customer; nil: there is none
+	frame    string            // is part of every page
 	serving  sync.WaitGroup
 	came     int // connections at the customer address
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"strings"
 	"time"
 
@@ -57,6 +58,11 @@ type customer struct {
 	stays    time.Duration // how long this customer stays there; 0: until called
 	word     string        // the last definite information: the payment's outcome, or that this try did not charge it
 	line     *load.Client  // the customer's own connection; nil: none
+
+	// Only at a bank with an identity provider.
+	departure string         // the link by which the customer last went there
+	jar       http.CookieJar // of the provider
+	tookWay   bool           // the customer has followed the waiting page's link for passwords
 
 	// Only with Habits.Browser.
 	wide     bool
@@ -215,6 +221,8 @@ func (p *Prepared) unanswered(v *load.Visit, err error) load.Verdict {
 func answered(to string, p *sheet) load.Outcome {
 	name, why := stepOf(to)
 	switch {
+	case p.held:
+		return load.Completed
 	case name == "busy" || why == "sign-in-busy" || to == "" && p.step != "busy" && p.turnedAway():
 		return load.Refused
 	case why != "" || to == "" && p.status != 200 && !p.turnedAway():
@@ -225,6 +233,9 @@ func answered(to string, p *sheet) load.Outcome {
 
 // request sends a form or, if there are no fields, requests a page. It returns the redirect's target or the page.
 func (c *customer) request(path string, fields []string, again bool, within time.Duration) (to string, p sheet, err error) {
+	if c.provider.serves(path) {
+		return c.requestProvider(path, fields, within)
+	}
 	build := func(b []byte) []byte {
 		if fields == nil {
 			return c.maker.page(b, path, &c.who.cookies)
@@ -234,13 +245,16 @@ func (c *customer) request(path string, fields []string, again bool, within time
 	var astray error
 	err = c.roundTrip(again, within, build, func(r *load.Response) {
 		if r.Status == 303 {
-			if to = local(string(r.Header("Location"))); to == "" {
+			if to = string(r.Header("Location")); local(to) == "" && !c.provider.serves(to) {
 				astray = fmt.Errorf("%w: it leads to another site", load.ErrMalformed)
 			}
 			return
 		}
 		if p = readSheet(path, r, c.maker.Redirect); c.who.device != nil {
 			p.findPasskey(r.Body)
+		}
+		if c.provider != nil {
+			p.findWays(r.Body)
 		}
 		if c.job.Habits.Browser {
 			p.findResources(r.Body, c.wide)
@@ -278,6 +292,9 @@ func (c *customer) roundTrip(again bool, within time.Duration, build func([]byte
 	}
 	if fresh, ok := r.Cookie(c.device); ok {
 		c.who.cookies.device = string(fresh)
+	}
+	if fresh, ok := r.Cookie(c.maker.Cookie + tripSuffix); ok {
+		c.who.cookies.trip = string(fresh)
 	}
 	if fresh, ok := passOf(r); ok {
 		c.who.cookies.pass = string(fresh)
@@ -343,6 +360,7 @@ func (c *customer) wait(p *sheet) (sheet, *load.Verdict) {
 	case c.stays > 0 && now+p.wait-c.lined > c.stays:
 		return leaves(ReasonLine)
 	}
+	c.takePasswordWay(p)
 	if !c.idleInLine(p.wait) { // does not count as pause: the line has a step of its own
 		c.outOfLine(load.Abandoned)
 		return sheet{}, verdict(c.v.Ended())
@@ -379,10 +397,11 @@ func (c *customer) again(asked time.Duration) (again bool, bad *load.Verdict) {
 }
 
 func (c *customer) signIn(p *sheet) (sheet, *load.Verdict) {
+	departs := c.who.byProvider && p.foreign == nil
 	switch {
 	case c.job.Kind == Confirm: // the customer was signed in for the run, and is no longer
 		return sheet{}, verdict(failed(strings.TrimSpace("led to / " + p.why)))
-	case p.why == "sign-in-busy":
+	case p.why == "sign-in-busy" || p.why == "provider-again" || p.why == "provider-down":
 		if again, bad := c.again(p.wait); !again {
 			if bad == nil {
 				bad = &load.Verdict{Outcome: load.Refused, Reason: p.why}
@@ -391,8 +410,16 @@ func (c *customer) signIn(p *sheet) (sheet, *load.Verdict) {
 		}
 	case p.why != "" && p.why != "session" || int(c.tried[toSignIn]) >= c.job.Habits.tries():
 		return sheet{}, verdict(failed(strings.TrimSpace("led to / " + p.why)))
+	case departs: // the typing is done at the provider
 	case !c.think(c.job.Habits.Think.SignIn):
 		return sheet{}, verdict(c.v.Ended())
+	}
+	switch {
+	case departs:
+		c.departure = p.provider
+		return c.navigate(toEntry, p.provider)
+	case p.foreign != nil:
+		return c.navigate(toSignIn, p.action, filledIn(p.foreign, &c.who.Person)...)
 	}
 	return c.navigate(toSignIn, p.action, "username", c.who.Username, "password", c.who.Password)
 }

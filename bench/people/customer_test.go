@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"net/http"
 	"os"
 	"reflect"
 	"slices"
@@ -27,10 +28,14 @@ func visits(t *testing.T, b *bank, n int64, j Job) *Outcome {
 		if j.Customers.To == 0 {
 			j.Customers.To = 3
 		}
-		p, err := prepareAt(t.Context(), demoOf(j.Customers.To), b.addresses(), j)
+		d := demoOf(j.Customers.To)
+		d.Customer.URL, d.Provider.URL = "http://bank.example", "http://provider.example"
+		d.Customers[0].ByProvider = b.provider != nil
+		p, err := prepareAt(t.Context(), d, b.addresses(), j)
 		if err != nil {
 			t.Fatal(err)
 		}
+		p.provider.transport.RegisterProtocol("http", cmp.Or(b.provider, http.RoundTripper(noProvider{t})))
 		defer b.serving.Wait()
 		defer p.Close()
 		if b.texting != nil { // without a socket, which virtual time cannot wait for

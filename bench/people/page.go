@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/bench/flow"
 	"netbank/bench/load"
 )
 
@@ -53,6 +54,11 @@ type sheet struct {
 	late               bool   // in the line: the turn would come too late
 	follows            string // where the page goes by itself after wait, within the bank
 
+	provider    string     // the sign-in page's link to the identity provider
+	passwordWay string     // the waiting page's link for customers with a password
+	held        bool       // the page reloads itself until the provider can take the customer
+	foreign     *flow.Form // the provider's form
+
 	resources []string // what a browser fetches to show the page
 	poll      string   // what its script requests again and again; empty: nothing
 }
@@ -69,6 +75,8 @@ func readSheet(at string, r *load.Response, shop string) sheet {
 		p.pause(seconds)
 	}
 	p.refresh(string(r.Header("Refresh")))
+	name, _, _ := bytes.Cut(r.Header("Netbank-Page"), []byte(";"))
+	p.held = string(name) == "provider-busy" || string(name) == "provider-down"
 	if p.known == unsaid && p.step == "result" && p.follows != "" { // the page of the queue has no link to the shop
 		p.known = unknown
 	}
@@ -142,11 +150,14 @@ func (p *sheet) pause(seconds int) {
 	p.wait = time.Duration(min(max(seconds, 0), int(pageWaitMax/time.Second))) * time.Second
 }
 
-// waits reports whether the page shows a place in the waiting line.
-func (p *sheet) waits() bool { return p.step == "wait" && p.status == 200 && p.kind == tells }
+// waits reports whether the page shows a place in the waiting line, or waits for the identity provider.
+func (p *sheet) waits() bool {
+	inLine := p.step == "wait" && p.status == 200 && p.kind == tells
+	return inLine || p.held
+}
 
 // turnedAway reports whether the page says that the bank is too busy.
-func (p *sheet) turnedAway() bool { return p.status == 503 || p.status == 429 }
+func (p *sheet) turnedAway() bool { return !p.held && (p.status == 503 || p.status == 429) }
 
 // text unescapes the value of an attribute.
 func text(b []byte) string {

@@ -43,7 +43,8 @@ type Prepared struct {
 	maker           *Maker
 	device          string // name of the cookie by which a bank recognises a browser
 	customers, shop *load.Lines
-	phones          *Phones // nil without Job.Gateway
+	phones          *Phones   // nil without Job.Gateway
+	provider        *provider // nil: the bank has none
 	roster          *roster
 	ready           []Checkout      // for Confirm, in the order in which this process uses them
 	stock           []Order         // the same in all processes; with Job.InAdvance, one for each visit of this process
@@ -99,6 +100,9 @@ func prepareAt(ctx context.Context, d *demo.Demo, bank *Doors, j Job) (_ *Prepar
 		if p.roster, err = newRoster(d, &j); err != nil {
 			return nil, err
 		}
+	}
+	if d.Provider.URL != "" {
+		p.provider = newProvider(d, j.share(j.Connections))
 	}
 	if j.Gateway.URL != "" {
 		phones, err := j.Gateway.open()
@@ -308,6 +312,9 @@ func (p *Prepared) signedIn(ctx context.Context, site *load.Pool) error {
 func (p *Prepared) Close() {
 	if p.phones != nil {
 		p.phones.Close()
+	}
+	if p.provider != nil {
+		p.provider.transport.CloseIdleConnections()
 	}
 	for _, l := range []*load.Lines{p.customers, p.shop} {
 		if l != nil {

@@ -18,6 +18,9 @@ const PasskeyCookie = SessionCookie + passkeySuffix
 
 const passkeySuffix = "-passkey"
 
+// tripSuffix is that of the cookie which ties a trip to the identity provider to its browser.
+const tripSuffix = "-provider"
+
 // passCookie is the name of the cookie with a customer's pass or ticket for the waiting line.
 const passCookie = "netbank-pass"
 
@@ -197,7 +200,9 @@ func (m *Maker) browser(b []byte, accept string, c *cookies) []byte {
 		b = append(b, "Accept-Encoding: gzip, deflate, br, zstd\r\n"...)
 	}
 	before := "Cookie: "
-	for _, k := range [...]struct{ name, suffix, value string }{{m.Cookie, "", c.session}, {m.Cookie, deviceSuffix, c.device}, {passCookie, "", c.pass}, {m.Cookie, passkeySuffix, c.passkey}} {
+	for _, k := range [...]struct{ name, suffix, value string }{
+		{m.Cookie, "", c.session}, {m.Cookie, deviceSuffix, c.device}, {passCookie, "", c.pass}, {m.Cookie, passkeySuffix, c.passkey}, {m.Cookie, tripSuffix, c.trip},
+	} {
 		if k.value == "" {
 			continue
 		}

@@ -29,10 +29,11 @@ type member struct {
 	busy         bool
 	used         bool
 	professional bool
+	byProvider   bool
 }
 
 // cookies are a browser's cookies for a bank.
-type cookies struct{ session, device, pass, passkey string }
+type cookies struct{ session, device, pass, passkey, trip string }
 
 // roster has the customers that a process may use. The flow's number alone determines whose turn it is, so the same
 // seed always sends the same people with the same orders. Only customers who are not free are passed over.
@@ -64,6 +65,11 @@ func newRoster(d *demo.Demo, j *Job) (*roster, error) {
 		r.members[i].index = index
 		who := &d.Customers[index]
 		r.members[i].professional, r.members[i].phone = who.Professional, who.Phone
+		r.members[i].byProvider = who.ByProvider
+		signsInBefore := j.Kind == Confirm || j.Kind == Returning
+		if who.ByProvider && signsInBefore {
+			return nil, fmt.Errorf("people: %s: %s signs in at the identity provider; a job of kind %s needs customers with a password", j.Name, who.Username, j.Kind)
+		}
 		if len(j.Passkeys) > 0 {
 			key := j.Passkeys[n]
 			r.members[i].device, r.members[i].cookies.passkey = key.Device, key.Cookie
