@@ -73,8 +73,8 @@ ARCHS ?= amd64 arm64
 dist: go-version ## write archives, .deb packages and checksums to dist/: ARCHS="amd64 arm64" MAINTAINER="Name <address>"
 	GO=$(GO) deploy/package/dist $(ARCHS)
 
-run: build ## run a whole bank on this machine, with a shop to try it; as a cluster with NODES=3 WORKERS=2; on PostgreSQL with CORE=postgres
-	exec bin/netbank-lab dev $(if $(NODES),--nodes $(NODES)) $(if $(WORKERS),--workers $(WORKERS)) $(if $(CORE),--core $(CORE))
+run: build ## run a whole bank on this machine, with a shop to try it; as a cluster with NODES=3 WORKERS=2; on PostgreSQL with CORE=postgres; with a simulated identity provider with SIGN_IN=provider
+	exec bin/netbank-lab dev $(if $(NODES),--nodes $(NODES)) $(if $(WORKERS),--workers $(WORKERS)) $(if $(CORE),--core $(CORE)) $(if $(SIGN_IN),--sign-in $(SIGN_IN))
 
 rush: build ## watch a sale hit a small cluster for three minutes, with narration and the console; KEEP=1 leaves the bank running
 	@exec bin/netbank-lab rush $(if $(KEEP),--keep)

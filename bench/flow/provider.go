@@ -71,3 +71,9 @@ func (c *Customer) signInAtProvider(page *Page) (*Page, error) {
 	}
 	return page, nil
 }
+
+// OffersProvider reports whether the sign-in page can be loaded, and links to an identity provider.
+func (s *Site) OffersProvider() bool {
+	page, err := (&Customer{site: s}).Open(s.origin() + "/sign-in?to=mandates") // which has no line
+	return err == nil && page.Provider != ""
+}

@@ -253,7 +253,7 @@ func (c *customer) request(path string, fields []string, again bool, within time
 		if p = readSheet(path, r, c.maker.Redirect); c.who.device != nil {
 			p.findPasskey(r.Body)
 		}
-		if c.provider != nil {
+		if c.who.byProvider || p.waits() {
 			p.findWays(r.Body)
 		}
 		if c.job.Habits.Browser {

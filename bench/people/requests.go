@@ -19,7 +19,7 @@ const PasskeyCookie = SessionCookie + passkeySuffix
 const passkeySuffix = "-passkey"
 
 // tripSuffix is that of the cookie which ties a trip to the identity provider to its browser.
-const tripSuffix = "-provider"
+const tripSuffix = "-trip"
 
 // passCookie is the name of the cookie with a customer's pass or ticket for the waiting line.
 const passCookie = "netbank-pass"

@@ -36,6 +36,7 @@ type bottleneck struct {
 	byMandate bool           // a campaign of debits instead of customers
 	passwords bool           // the product's hash on one processor, and in the end on two
 	gateway   people.Gateway // for codes by message, without its URL; zero: customers have authenticators
+	provider  bool           // customers sign in at an identity provider, whose capacity is rate
 	rate      float64        // replaces the core's peak as the unit of the load
 }
 
@@ -110,7 +111,8 @@ func (s *Scenario) checkBottleneck(o *Options) error {
 type bottleneckRun struct {
 	*bench
 	bottleneck
-	peak float64 // of the bottleneck, in payments a second
+	peak    float64 // of the bottleneck, in payments a second
+	unpaced bool    // the provider's capacity is not stated
 }
 
 // shortened returns a time of the full run, in proportion to this one if that is shorter.
@@ -150,6 +152,10 @@ func (r *bottleneckRun) start(ctx context.Context) (err error) {
 	if r.stated || r.Stated {
 		bank.CoreCapacity = max(int(math.Round(r.top.DebitsPerSecond)), 1)
 		r.note("The core's peak was stated to the bank as its capacity.")
+	}
+	if r.provider {
+		bank.ProviderCapacity = int(r.rate)
+		bank.ProviderStated = !r.unpaced
 	}
 	if r.passwords {
 		bank.Balancer = r.Balancer

@@ -3,6 +3,7 @@ package scenario
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"time"
 
 	"netbank/bench/people"
@@ -38,10 +39,14 @@ func (r *bottleneckRun) settledHeadline(p *report.Phase, to, typing time.Duratio
 
 // actedAgainHeadline says how many of the customers who were let in, from a time of the load on, had to act again.
 func actedAgainHeadline(o *people.Outcome, from time.Duration) report.Headline {
+	return actedAgainBetween(o, from, math.MaxInt64)
+}
+
+func actedAgainBetween(o *people.Outcome, from, to time.Duration) report.Headline {
 	var letIn, again int64
 	why := make(map[string]int64)
 	for _, a := range o.Admissions {
-		if a.At.Sub(o.Start) < from {
+		if at := a.At.Sub(o.Start); at < from || at >= to {
 			continue
 		}
 		if letIn++; a.Again != "" {

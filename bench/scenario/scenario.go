@@ -33,8 +33,8 @@ type Scenario struct {
 func Scenarios() []*Scenario {
 	return []*Scenario{
 		singleScenario(), throughputConfirm(), oneTouch(), throughputExpress(), wholeDay(), statusFlood(), signInStorm(), busyMachine(), overload(),
-		coreWeather(), singlesDay2010(), waitingRoom(), fairLine(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(), campaign(),
-		generatorScenario(),
+		coreWeather(), singlesDay2010(), waitingRoom(), fairLine(), identityProvider(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(),
+		campaign(), generatorScenario(),
 	}
 }
 
@@ -93,6 +93,10 @@ type Bank struct {
 	CoreCapacity int
 	ScaleAuto    string
 	CampaignLead time.Duration
+	// ProviderCapacity, in sign-ins a second, gives a bank of one process the simulated identity provider, and provides
+	// Target.SetProviderCapacity and Target.Bottleneck. ProviderStated says whether an operator states it in the policy.
+	ProviderCapacity int
+	ProviderStated   bool
 }
 
 // Rig starts banks. Each is new and has no data except its customers.

@@ -28,6 +28,10 @@ type Target struct {
 	NewAuthenticator func(origin string) flow.PasskeyDevice
 	// Operate runs an operator's command, such as "policy set", at a bank of one process.
 	Operate func(ctx context.Context, words ...string) error
+	// SetProviderCapacity changes how many sign-ins a second the simulated identity provider can do.
+	SetProviderCapacity func(ctx context.Context, perSecond int) error
+	// Bottleneck returns what the bank's status names as such.
+	Bottleneck func(ctx context.Context) (string, error)
 	// ImportMandates gives each customer a mandate with the demo partner, and returns the mandates' ids. Nil: customers
 	// have to consent.
 	ImportMandates func(ctx context.Context) ([]string, error)

@@ -60,6 +60,7 @@ type program struct {
 	Pay      staging.Pay      `cmd:"" group:"Test an installation:" help:"Make a test payment at any bank, as partner and as customer."`
 	Rehearse staging.Rehearse `cmd:"" group:"Test an installation:" help:"Run a sale against a staging bank; say what a rate needs."`
 	Drive    staging.Drive    `cmd:"" group:"Test an installation:" help:"Load any bank with JMeter, Locust, k6, vegeta or wrk."`
+	Provider lab.Provider     `cmd:"" group:"Test an installation:" help:"Run a simulated identity provider beside a bank."`
 
 	Core     core         `cmd:"" group:"Run a core:" help:"Run the simulated core, or check its ledger."`
 	Postgres postgresCore `cmd:"" name:"postgres-core" group:"Run a core:" help:"Run the reference core: JSON over HTTPS, on PostgreSQL."`

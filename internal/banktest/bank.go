@@ -14,6 +14,7 @@ import (
 	"netbank/internal/banktest/nodetest"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
+	"netbank/internal/lab/provider"
 )
 
 // Waits of the steps. They bound what is awaited; nothing is timed by them.
@@ -39,6 +40,7 @@ type Bank struct {
 
 	// Open sets these.
 	Core, Node *Process
+	Provider   *provider.Provider // only after UseProvider
 	Partner    *flow.Partner
 	Site       *flow.Site
 	Auditor    *audit.Bank
@@ -77,13 +79,19 @@ func Prepare(t Machine, customers int) *Bank {
 	}
 	b.Dev.Archive = filepath.Join(b.Dev.DataDir, "archive")
 	must(t, b.Dev.Prepare())
-	_, err := b.Dev.WriteDemo()
-	must(t, err)
-	b.Demo, err = demo.Load(b.Dev.DataDir)
-	must(t, err)
+	b.writeDemo()
+	var err error
 	b.Token, err = b.Dev.OperatorToken()
 	must(t, err)
 	return b
+}
+
+func (b *Bank) writeDemo() {
+	b.T.Helper()
+	_, err := b.Dev.WriteDemo()
+	must(b.T, err)
+	b.Demo, err = demo.Load(b.Dev.DataDir)
+	must(b.T, err)
 }
 
 func (b *Bank) simulated() bool {
@@ -103,12 +111,28 @@ func (b *Bank) AllowPasskeys() {
 	b.Demo.Customer.URL = "http://" + b.Dev.CustomerAddr
 }
 
+// UseProvider serves a simulated identity provider, and has all customers but b.Customer(1) and Dev.KeepPasswords after it sign in
+// there. The policy states its capacity, in sign-ins a second; 0: no limit. Call it after AllowPasskeys, and before Open.
+func (b *Bank) UseProvider(capacity int) {
+	b.T.Helper()
+	b.Dev.SignIn = lab.SignInProvider
+	b.Dev.ProviderAddr = b.T.Addrs(1)[0]
+	b.Dev.ProviderCapacity = capacity
+	var err error
+	b.Provider, err = b.Dev.Provider().Open()
+	must(b.T, err)
+	b.serveAt(b.Dev.ProviderAddr, b.Provider)
+	b.writeDemo()
+}
+
 // OpenGateway has the nodes that start afterwards send their messages to b.Gateway.
 func (b *Bank) OpenGateway() { b.Dev.Gateway = b.Serve(b.Gateway) }
 
 // Serve runs an HTTP server until the test ends, and returns its URL.
-func (b *Bank) Serve(h http.Handler) string {
-	l, err := b.T.Listen(b.T.Addrs(1)[0])
+func (b *Bank) Serve(h http.Handler) string { return b.serveAt(b.T.Addrs(1)[0], h) }
+
+func (b *Bank) serveAt(addr string, h http.Handler) string {
+	l, err := b.T.Listen(addr)
 	must(b.T, err)
 	server := &http.Server{Handler: h}
 	go server.Serve(l)

@@ -13,8 +13,8 @@
 // that follow from the capacity. A test that must do without one says why, and changes Dev, calls SetSeats, or gives a flag such
 // as --archive= or --hold-payments=false.
 //
-// To set a bank up in another way, call Simulate, Prepare and Open. A Bank runs on any Machine, so tests/system takes the same
-// steps with processes. It also has clusters, loads and the audit, for both kinds of machine.
+// To set a bank up in another way, such as with UseProvider, call Simulate, Prepare and Open. A Bank runs on any Machine, so
+// tests/system takes the same steps with processes. It also has clusters, loads and the audit, for both kinds of machine.
 //
 // The rules of testing/synctest apply: no t.Run, t.Parallel, socket or process. Time stands still while any goroutine computes
 // or waits for a mutex, so hashes and disks take no time, and a mutex that is held while time must pass hangs the test.

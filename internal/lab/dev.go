@@ -56,6 +56,10 @@ type Dev struct {
 
 	Sandbox bool `help:"Be a sandbox for partners: CNY 5.01 to 5.05 are declined, slow, refused or in doubt, and a call confirms without a browser. Turn it off for loads with random amounts. See docs/partner-guide.md." default:"true" negatable:""`
 
+	SignIn           string `help:"Where the demo's customers sign in: with a password at the bank, or at a simulated identity provider. smith always has a password." enum:"password,provider" default:"password"`
+	ProviderAddr     string `help:"With --sign-in provider: loopback address of the provider." default:"127.0.0.1:8086"`
+	ProviderCapacity int    `help:"With --sign-in provider: how many sign-ins a second the provider can do. The bank's policy states the same." default:"20"`
+
 	FairLine bool `help:"Share the line's turns among partners, and let better tiers go ahead. Without it, all wait in one line." default:"true" negatable:""`
 
 	CoreURL      string        `name:"core-url" help:"Start no core, because your own speaks JSON over HTTP at this URL. See docs/core-http.md."`
@@ -104,6 +108,10 @@ type Dev struct {
 	HoldPayments bool `kong:"-"`
 	// Hospital registers a third partner, for a new data directory: see AsHospital.
 	Hospital bool `kong:"-"`
+	// ProviderUnstated leaves the provider's capacity out of the policy.
+	ProviderUnstated bool `kong:"-"`
+	// KeepPasswords is how many customers after smith also keep their password at a bank with a provider.
+	KeepPasswords int `kong:"-"`
 	// IdlePartners is how many more partners are registered, which never call.
 	IdlePartners int `kong:"-"`
 
@@ -133,7 +141,7 @@ func (d *Dev) Serve(ctx context.Context, use func(ctx context.Context, people []
 	if err := d.checkNodes(); err != nil {
 		return exit.Usage("%w", err)
 	}
-	if err := d.checkCore(); err != nil {
+	if err := cmp.Or(d.checkCore(), d.checkProvider()); err != nil {
 		return exit.Usage("%w", err)
 	}
 	if d.Customers < 2 || d.Customers > CustomersMax {
@@ -154,6 +162,9 @@ func (d *Dev) portsFree() error {
 	all := []listener{{"--customer-addr", d.CustomerAddr}, {"--partner-addr", d.PartnerAddr}, {"--operator-addr", d.OperatorAddr}, {"--shop-addr", d.ShopAddr}}
 	if d.startsCore() {
 		all = append(all, listener{"--core-addr", d.CoreAddr}, listener{"--core-admin", d.CoreAdmin})
+	}
+	if d.HasProvider() {
+		all = append(all, listener{"--provider-addr", d.ProviderAddr})
 	}
 	for _, m := range d.members() {
 		for _, addr := range []string{m.Customer, m.Partner, m.Operator, m.Peer} {
@@ -267,6 +278,11 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	if !d.NoPhone {
 		args = append(args, "--demo-file", d.path(demo.Name))
 	}
+	if d.HasProvider() {
+		for _, s := range d.Provider().settings() {
+			args = append(args, "--"+s.name, s.value)
+		}
+	}
 	if d.HoldPayments {
 		args = append(args, "--hold-payments")
 	}
@@ -364,8 +380,12 @@ func (d *Dev) demoFile() *demo.Demo {
 	if d.CustomerTLS {
 		pages.CA = "pki/" + caFile
 	}
+	var identity demo.Provider
+	if d.HasProvider() {
+		identity.URL = d.Provider().URL()
+	}
 	return &demo.Demo{
-		Version: demo.Version, Customer: pages,
+		Version: demo.Version, Customer: pages, Provider: identity,
 		Partner: demo.Partner{
 			URL: "https://" + d.PartnerAddr, CA: "pki/" + caFile, Cert: "pki/" + programCert, Key: "pki/" + programKey,
 			RedirectURI: site + "/return", NotificationURI: "http://" + d.NotifyAddr + "/webhook", WebhookSecret: d.webhookSecret,
@@ -381,6 +401,8 @@ type seeded struct {
 	Partners     string `json:"partners"` // their lines, which contain addresses
 	Customers    int    `json:"customers"`
 	PasswordHash string `json:"passwordHash"`
+	Provider     bool   `json:"provider,omitempty"`
+	ProviderRate int    `json:"providerRate,omitempty"`
 }
 
 // Seed imports the demo partner, the accounts and the customers, each through the interface that a real bank would use.
@@ -393,11 +415,15 @@ func (d *Dev) Seed(ctx context.Context) error {
 	if done.PasswordHash != d.PasswordHash {
 		done.Customers = 0
 	}
+	all := max(done.Customers, d.Customers)
+	if done.Provider != d.HasProvider() {
+		done.Customers = 0
+	}
 	partners, err := d.partners()
 	if err != nil {
 		return err
 	}
-	if done.Partners == partners && done.Customers >= d.Customers {
+	if done.Partners == partners && done.Customers == all && done.ProviderRate == d.providerRate() {
 		return nil
 	}
 	if done.Partners != partners {
@@ -410,12 +436,17 @@ func (d *Dev) Seed(ctx context.Context) error {
 			return err
 		}
 	}
-	if done.Customers < d.Customers {
-		if err := d.seedCustomers(ctx, done.Customers); err != nil {
+	if done.ProviderRate != d.providerRate() {
+		if err := d.stateProviderRate(ctx); err != nil {
 			return err
 		}
 	}
-	text, err := json.Marshal(seeded{Partners: partners, Customers: max(done.Customers, d.Customers), PasswordHash: d.PasswordHash})
+	if done.Customers < all {
+		if err := d.seedCustomers(ctx, done.Customers, all, done.Provider); err != nil {
+			return err
+		}
+	}
+	text, err := json.Marshal(seeded{Partners: partners, Customers: all, PasswordHash: d.PasswordHash, Provider: d.HasProvider(), ProviderRate: d.providerRate()})
 	if err != nil {
 		return fmt.Errorf("lab: %w", err)
 	}
@@ -463,16 +494,20 @@ func SetLimits(ctx context.Context, at harness.Client, set *ops.BankLimitsReques
 	return nil
 }
 
-// seedCustomers imports the customers after the first few, which the bank has, and their accounts.
-func (d *Dev) seedCustomers(ctx context.Context, there int) error {
+// seedCustomers imports the customers after the first few, which the bank has, and their accounts. hadProvider says that some may
+// have to leave the provider.
+func (d *Dev) seedCustomers(ctx context.Context, there, all int, hadProvider bool) error {
 	hash, err := d.passwordHash()
 	if err != nil {
 		return err
 	}
 	accounts, customers := new(bytes.Buffer), new(bytes.Buffer)
 	toAccounts, toCustomers := json.NewEncoder(accounts), json.NewEncoder(customers)
-	for n := there + 1; n <= d.Customers; n++ {
+	for n := there + 1; n <= all; n++ {
 		p := d.customer(n, hash)
+		if hadProvider && !p.ByProvider {
+			p.Customer.SignIn = SignInPassword
+		}
 		for _, a := range p.Customer.Accounts {
 			_ = toAccounts.Encode(map[string]any{"number": a.Number, "currency": a.Currency, "balanceMinor": balanceMinor})
 		}
@@ -569,11 +604,12 @@ func (d *Dev) SignInLink() string {
 
 func (d *Dev) welcome(w io.Writer, people []demo.Identity) {
 	wire, core := d.aboutCore()
+	signIn, identity := d.aboutSignIn(people[0].Username, people[1].Username)
 	fmt.Fprintf(w, `
   The demo bank is running%s.
 
     Start here, at the shop     http://%s
-    Sign in as                  %s or %s, password %s
+    Sign in as                  %s
     Codes and messages          http://%s/demo-phone
     The bank, for customers     http://%s
     Operator's console          http://%s/
@@ -596,6 +632,6 @@ func (d *Dev) welcome(w io.Writer, people []demo.Identity) {
 
 %s  Ctrl-C stops everything. Payments are kept in %s.
 
-`, d.asCluster(), d.ShopAddr, people[0].Username, people[1].Username, Password, d.OperatorAddr, d.CustomerAddr, d.OperatorAddr, d.PartnerAddr, shown(d.path("pki")),
-		shown(d.path(demo.Name)), d.aboutSandbox(), d.SignInLink(), wire, core, d.PasswordHash, d.Admission, d.aboutNodes(), shown(d.DataDir))
+`, d.asCluster(), d.ShopAddr, signIn, d.OperatorAddr, d.CustomerAddr, d.OperatorAddr, d.PartnerAddr, shown(d.path("pki")),
+		shown(d.path(demo.Name)), d.aboutSandbox(), d.SignInLink(), wire, core+identity, d.PasswordHash, d.Admission, d.aboutNodes(), shown(d.DataDir))
 }

@@ -277,3 +277,28 @@ func TestResetRemovesOnlyADemoBank(t *testing.T) {
 		t.Error("nothing was removed")
 	}
 }
+
+func TestSimulatedProviderKnowsOnlyItsUsers(t *testing.T) {
+	f := func(p *Provider, username, password string, want uint64) {
+		t.Helper()
+		if id, ok := p.authenticate(username, password); ok != (want > 0) || ok && id != want {
+			t.Errorf("%s is customer %d: %v; want %d", username, id, ok, want)
+		}
+	}
+	ofDemo, beside := &Provider{Demo: true}, &Provider{User: map[string]uint64{"anna": 7}}
+	f(ofDemo, "wang", Password, 1)
+	f(ofDemo, "customer000042", Password, 42)
+	f(ofDemo, "customer000001", Password, 0)
+	f(ofDemo, "42", Password, 0)
+	f(ofDemo, "wang", "wrong", 0)
+	f(beside, "anna", Password, 7)
+	f(beside, "wang", Password, 0)
+}
+
+func TestSimulatedProviderListensOnlyOnLoopback(t *testing.T) {
+	for addr, valid := range map[string]bool{"127.0.0.1:8086": true, "localhost:8086": true, "[::1]:8086": true, "0.0.0.0:8086": false, ":8086": false, "127.0.0.1": false} {
+		if err := (&Provider{Addr: addr, CustomerURL: "https://localhost:8080", Demo: true}).check(); (err == nil) != valid {
+			t.Errorf("%s: %v", addr, err)
+		}
+	}
+}

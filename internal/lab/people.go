@@ -5,6 +5,8 @@ import (
 	"encoding/base32"
 	"encoding/binary"
 	"fmt"
+	"strconv"
+	"strings"
 
 	"netbank/bench/demo"
 	"netbank/frontend/ops"
@@ -28,9 +30,22 @@ type Person struct {
 	Customer ops.Customer
 }
 
+// names has the user name, the name and the reserved message of the first demo customers.
+var names = [...][3]string{{"wang", "王小雨", "清风明月，平安喜乐"}, {"smith", "Alex Smith", "The lighthouse keeper waves at noon"}}
+
+// numberOf returns the number of the demo customer with a user name.
+func numberOf(username string) (uint64, bool) {
+	for i := range names {
+		if names[i][0] == username {
+			return uint64(i + 1), true
+		}
+	}
+	number, err := strconv.Atoi(strings.TrimPrefix(username, "customer"))
+	return uint64(number), err == nil && number > 0 && person(number, "").Username == username
+}
+
 // person returns the demo customer with a number, counted from 1. It is always the same, so no list has to be saved.
 func person(number int, passwordHash string) Person {
-	names := [...][3]string{{"wang", "王小雨", "清风明月，平安喜乐"}, {"smith", "Alex Smith", "The lighthouse keeper waves at noon"}}
 	username, name, message, locale := fmt.Sprintf("customer%06d", number), fmt.Sprintf("客户 %d", number), fmt.Sprintf("预留信息 %d", number), "zh-CN"
 	if number <= len(names) {
 		username, name, message = names[number-1][0], names[number-1][1], names[number-1][2]
@@ -62,6 +77,12 @@ func (d *Dev) customer(number int, passwordHash string) Person {
 	p := person(number, passwordHash)
 	if d.Tiers && number%professionalEvery == 0 {
 		p.Professional, p.Customer.Tier = true, 0
+	}
+	keepsPassword := number >= 2 && number <= 2+d.KeepPasswords
+	if d.HasProvider() && !keepsPassword {
+		p.ByProvider = true
+		p.Customer.SignIn = SignInProvider
+		p.Customer.PasswordHash = ""
 	}
 	return p
 }

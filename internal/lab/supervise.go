@@ -79,6 +79,12 @@ func (r *demoBank) open(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if d.HasProvider() {
+		r.start(&r.core, newChild(d.DataDir, "provider", "", d.Provider().Args()...))
+		if err := r.await(ctx, nil, d.Provider().ReadyURL()); err != nil {
+			return err
+		}
+	}
 	// The demo phone reads the customers from demo.json when the bank starts.
 	if r.people, err = d.WriteDemo(); err != nil {
 		return err

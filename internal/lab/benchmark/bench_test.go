@@ -366,6 +366,17 @@ func TestOverloadMeasuresBottlenecks(t *testing.T) {
 	}
 }
 
+// Customers pay through the provider at both banks. How much of it they use is not looked at.
+func TestProviderMeasuresABankWithAStatedRateAndOneWithout(t *testing.T) {
+	t.Parallel()
+	r := measured(t, "provider", "--seconds", "2", "--pace", "0.001", "--customers", "300")
+	for _, name := range []string{"rate stated", "rate not stated"} {
+		if p := r.Phase(name); p.Completed == 0 || len(r.Audits) != 1 {
+			t.Errorf("%s: nobody paid (%v), or a bank was not audited", name, p.Reasons)
+		}
+	}
+}
+
 // What stands before a bank is an arm of its own: here a proxy that refuses every second confirmation. What the bank
 // did is audited all the same.
 func TestOverloadMeasuresWhatStandsBeforeTheBank(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"netbank/bench/generator"
 	"netbank/bench/ports"
 	"netbank/bench/scenario"
+	"netbank/frontend/ops"
 	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
@@ -184,7 +186,7 @@ func newAuthenticator(origin string) flow.PasskeyDevice {
 
 // bank returns the demo bank that a scenario needs, on its own addresses.
 func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
-	reserved, err := r.reserve(10)
+	reserved, err := r.reserve(11)
 	if err != nil {
 		return nil, err
 	}
@@ -200,6 +202,12 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 	}
 	if lab.MeasuresInitSettings() {
 		d.UseInitSettings()
+	}
+	if b.ProviderCapacity > 0 {
+		d.SignIn = lab.SignInProvider
+		d.ProviderAddr = addrs[10]
+		d.ProviderCapacity = b.ProviderCapacity
+		d.ProviderUnstated = !b.ProviderStated
 	}
 	if b.Passkeys {
 		d.CustomerAddr = fmt.Sprint("localhost:", reserved.First)
@@ -250,6 +258,11 @@ func (r *rig) raiseOne(ctx context.Context, d *lab.Dev, t *scenario.Target, b sc
 	if err != nil {
 		return err
 	}
+	if d.HasProvider() {
+		if err := r.raiseProvider(ctx, d, t); err != nil {
+			return err
+		}
+	}
 	if err := r.runLab(ctx, d.DataDir, "bank", "http://"+d.OperatorAddr+"/readyz", d.BankArgs()...); err != nil {
 		return err
 	}
@@ -278,6 +291,27 @@ func (r *rig) raiseOne(ctx context.Context, d *lab.Dev, t *scenario.Target, b sc
 		err = t.Operate(ctx, "policy", "set", "--core-capacity", fmt.Sprint(b.CoreCapacity))
 	}
 	return err
+}
+
+// raiseProvider starts the simulated identity provider.
+func (r *rig) raiseProvider(ctx context.Context, d *lab.Dev, t *scenario.Target) error {
+	token, err := d.OperatorToken()
+	if err != nil {
+		return err
+	}
+	p := d.Provider()
+	t.SetProviderCapacity = func(ctx context.Context, perSecond int) error {
+		return harness.Client{URL: p.URL()}.Call(ctx, http.MethodPut, lab.SimulationPath, lab.Simulation{Capacity: new(uint32(perSecond))}, nil)
+	}
+	t.Bottleneck = func(ctx context.Context) (string, error) {
+		var status ops.Status
+		err := harness.Client{URL: "http://" + d.OperatorAddr, Token: token}.Get(ctx, "/api/v1/status", &status)
+		if err != nil || status.Bottleneck == nil {
+			return "", err
+		}
+		return status.Bottleneck.What, nil
+	}
+	return r.runLab(ctx, d.DataDir, "provider", p.ReadyURL(), p.Args()...)
 }
 
 // raiseHello starts the comparison server, with the bank's certificates.
@@ -310,6 +344,9 @@ func (r *rig) kinds(o scenario.Options, generators int) []string {
 		return all
 	}
 	all := []string{"bank", "core", "hello world", load}
+	if runs("provider") {
+		all = append(all, "simulated identity provider")
+	}
 	if len(o.Fronts) > 0 {
 		all = append(all, "what stands before the bank")
 	}

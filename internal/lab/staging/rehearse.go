@@ -87,6 +87,7 @@ func (r *Rehearse) rehearse(ctx context.Context, s *sale) error {
 	if err := s.addPasskeys(ctx); err != nil {
 		return err
 	}
+	s.provider = s.offersProvider()
 	var runErr, auditErr error
 	if result.Steps, runErr = s.run(ctx); ctx.Err() != nil {
 		runErr = errors.New("interrupted")
@@ -116,6 +117,9 @@ func (s *sale) notes(runErr error, rejections map[string]int) []string {
 		if !strings.HasPrefix(s.bank.Customer.URL, "https:") {
 			notes = append(notes, "The customer pages have no TLS here, so its cost was not measured.")
 		}
+	}
+	if s.provider {
+		notes = append(notes, "The bank has an identity provider, which was not tested: all test customers have a password at the bank.")
 	}
 	if runErr != nil {
 		notes = append(notes, fmt.Sprintf("The search for the limit ended early: %v.", runErr))

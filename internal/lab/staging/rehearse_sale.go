@@ -51,6 +51,7 @@ type sale struct {
 	generate   func(context.Context, *demo.Demo, []people.Job, func()) ([]*people.Outcome, error)
 	sent       int64
 	told       []audit.Told
+	provider   bool // the bank has an identity provider
 }
 
 func newSale(r *Rehearse) *sale {
@@ -82,15 +83,7 @@ func (s *sale) addPasskeys(ctx context.Context) error {
 		return nil
 	}
 	say("%d customers add a passkey", len(s.passkeys))
-	roots, err := s.bank.CustomerRoots()
-	if err != nil {
-		return err
-	}
-	options := flow.Options{Roots: roots}
-	if len(s.bank.Entrances) > 0 {
-		options.ConnectTo = s.bank.Entrances[0].Customer
-	}
-	site, err := flow.NewSite(s.bank, options)
+	site, err := s.newSite()
 	if err != nil {
 		return err
 	}
@@ -212,4 +205,26 @@ func (s *sale) step(ctx context.Context, rate int) (step rehearsal.Step, _ error
 		return since < rehearsal.WarmUp(s.seconds) || since >= s.seconds
 	}), &scale)
 	return step, errors.Join(seriesErr, scaleErr)
+}
+
+func (s *sale) newSite() (*flow.Site, error) {
+	roots, err := s.bank.CustomerRoots()
+	if err != nil {
+		return nil, err
+	}
+	options := flow.Options{Roots: roots}
+	if len(s.bank.Entrances) > 0 {
+		options.ConnectTo = s.bank.Entrances[0].Customer
+	}
+	return flow.NewSite(s.bank, options)
+}
+
+// offersProvider reports whether the bank's sign-in page is seen to link to an identity provider.
+func (s *sale) offersProvider() bool {
+	site, err := s.newSite()
+	if err != nil {
+		return false
+	}
+	defer site.Close()
+	return site.OffersProvider()
 }
