@@ -283,6 +283,7 @@ func newTestCluster(t testing.TB, options ...func(*testNode)) *testCluster {
 func (r *testCluster) bootWorker(i int) {
 	dead := new(atomic.Bool)
 	cfg := Config{Replica: replica.Config{Node: journal.NodeID(i + 1)}, Core: r.coreOf(i), Gate: r.testNode.cfg.Gate, Line: r.testNode.cfg.Line, SignIns: r.testNode.cfg.SignIns}
+	cfg.Steps = r.testNode.cfg.Steps
 	cfg.About, cfg.Connection = r.reportOf(i), r.connections[i]
 	cfg.Wall, cfg.CacheEntries = r.walls[i].now, r.testNode.cfg.CacheEntries
 	cfg.Drift = r.walls[i].drift
@@ -318,6 +319,7 @@ func (r *testCluster) bootNode(i int) {
 	r.dead[i], r.members[i] = dead, member
 	r.mu.Unlock()
 	cfg := Config{Replica: replica.Config{Node: journal.NodeID(i + 1)}, Core: r.coreOf(i), Gate: r.testNode.cfg.Gate, Line: r.testNode.cfg.Line, SignIns: r.testNode.cfg.SignIns}
+	cfg.Steps = r.testNode.cfg.Steps
 	cfg.About, cfg.Connection = r.reportOf(i), r.connections[i]
 	cfg.Wall, cfg.CacheEntries = r.walls[i].now, r.testNode.cfg.CacheEntries
 	cfg.Drift = r.walls[i].drift

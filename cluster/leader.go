@@ -163,7 +163,8 @@ func (l *leader) idle() {
 
 // tickInterval returns how long the leader may sleep if nothing happens.
 func (l *leader) tickInterval() time.Duration {
-	if l.phase == ready && (len(l.calls)+len(l.detached)+l.urgent.len()+l.ordinary.len() > 0 || l.n.Line().Closed) {
+	busy := len(l.calls)+len(l.detached)+l.urgent.len()+l.ordinary.len() > 0 || l.n.Line().Closed || l.now < l.line.heldUntil
+	if l.phase == ready && busy {
 		return fineTick
 	}
 	return coarseTick

@@ -150,6 +150,7 @@ func (l *leader) adoptPolicy(p Policy) {
 func (l *leader) applyShares(p Policy) {
 	if room := l.line.room; room != nil {
 		l.line.waitMax = p.LineWaitMax
+		l.line.providerRate = p.ProviderRate
 		room.SetRedirectShare(p.roomShare())
 		room.SetStatedCapacity(weightDebit * float64(p.CoreCapacity))
 		p.Shares[gate.Express] = 1 - p.roomShare()

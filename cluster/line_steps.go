@@ -34,13 +34,20 @@ type StepLoads struct {
 	Passwords, Messages StepLoad
 	// Customers who were let in since the node started, except those who went past a closed line.
 	WithSession, WithoutSession uint64
+
+	HasProvider  bool   // the node is set up for an identity provider
+	ProviderDown bool   // it cannot reach it
+	Departures   uint64 // customers whom it has sent there since it started
 }
 
 func encodeSteps(s StepLoads) *wire.Steps {
 	encode := func(l StepLoad) *wire.Step {
 		return &wire.Step{PerSecond: min(l.PerSecond, signInsMax), Waiting: uint32(l.Waiting), Places: uint32(l.Places)}
 	}
-	return &wire.Steps{Passwords: encode(s.Passwords), Messages: encode(s.Messages), WithSession: s.WithSession, WithoutSession: s.WithoutSession}
+	return &wire.Steps{
+		Passwords: encode(s.Passwords), Messages: encode(s.Messages), WithSession: s.WithSession, WithoutSession: s.WithoutSession,
+		HasProvider: s.HasProvider, ProviderDown: s.ProviderDown, Departures: s.Departures,
+	}
 }
 
 func decodeSteps(w *wire.Steps) (s StepLoads, sound bool) {
@@ -49,7 +56,10 @@ func decodeSteps(w *wire.Steps) (s StepLoads, sound bool) {
 		sound = sound && w.GetPerSecond() >= 0 && w.GetPerSecond() <= signInsMax
 		return StepLoad{w.GetPerSecond(), int(w.GetWaiting()), int(w.GetPlaces())}
 	}
-	s = StepLoads{decode(w.GetPasswords()), decode(w.GetMessages()), w.GetWithSession(), w.GetWithoutSession()}
+	s = StepLoads{
+		Passwords: decode(w.GetPasswords()), Messages: decode(w.GetMessages()), WithSession: w.GetWithSession(), WithoutSession: w.GetWithoutSession(),
+		HasProvider: w.GetHasProvider(), ProviderDown: w.GetProviderDown(), Departures: w.GetDepartures(),
+	}
 	return s, sound
 }
 
@@ -115,16 +125,47 @@ func (s *stepSum) step(part skipped) gate.Step {
 	return gate.Step{PerSecond: rate, Wait: time.Duration(min(s.wait, time.Hour.Seconds()) * float64(time.Second)), Skipped: float64(part)}
 }
 
+// providerSum combines what the nodes say of the identity provider.
+type providerSum struct {
+	nodes, down        int
+	departed, admitted float64 // since their last reports
+}
+
+// add counts a node's report. Its first one has only what happened before this leader knew the node.
+func (s *providerSum) add(now, was *StepLoads) {
+	if !now.HasProvider {
+		return
+	}
+	s.nodes++
+	if now.ProviderDown {
+		s.down++
+	}
+	if was.HasProvider {
+		s.departed += max(float64(now.Departures)-float64(was.Departures), 0)
+		s.admitted += max(float64(now.WithSession+now.WithoutSession)-float64(was.WithSession+was.WithoutSession), 0)
+	}
+}
+
+// provider returns the provider of the whole bank. A rate that is stated for a bank without one limits nothing.
+func (s *providerSum) provider(stated int) gate.Provider {
+	if s.nodes == 0 {
+		return gate.Provider{}
+	}
+	return gate.Provider{PerSecond: float64(stated), Down: 2*s.down > s.nodes}
+}
+
 // passRoom advances the room's time, and tells it the load of the core and of the steps.
 func (l *leader) passRoom(waiting int) {
 	lc, own := &l.line, 0.0
 	kept := math.Exp(-(l.now - lc.passed).Seconds() / arrivalsOver.Seconds())
 	lc.passed = l.now
 	var passwords, messages stepSum
+	var provider providerSum
 	allQueue := true
 	add := func(n *nodeSteps, signIns float64) {
 		now, was := n.reported, n.counted
 		n.counted = now
+		provider.add(&now, &was)
 		lc.noPassword.count(max(float64(now.WithSession)-float64(was.WithSession), 0), max(float64(now.WithoutSession)-float64(was.WithoutSession), 0))
 		// A sign-in is committed after its wait, and a code before.
 		n.passwords.arrivals = kept*n.passwords.arrivals + float64(now.Passwords.Waiting-was.Passwords.Waiting)
@@ -147,7 +188,8 @@ func (l *leader) passRoom(waiting int) {
 			add(&fs.steps, fs.signIns)
 		}
 	}
-	lc.room.SetSteps(gate.Steps{Passwords: passwords.step(lc.noPassword), Messages: messages.step(lc.noMessage)})
+	lc.room.SetSteps(gate.Steps{Passwords: passwords.step(lc.noPassword), Messages: messages.step(lc.noMessage), Provider: provider.provider(lc.providerRate)})
+	lc.room.Departed(provider.departed, provider.admitted)
 	signIns := 0.0
 	if !allQueue { // a node of an earlier version refuses passwords instead
 		signIns = passwords.perSecond()
@@ -155,7 +197,7 @@ func (l *leader) passRoom(waiting int) {
 	lc.room.Pass(l.now, l.gate.Load(), waiting, signIns)
 }
 
-// noteStep records at which node a customer has signed in or asked for a code.
+// noteStep records at which node a customer has signed in or asked for a code, and how long a trip to the identity provider took.
 func (l *leader) noteStep(c *call) {
 	n := &l.line.steps
 	if c.remote != nil {
@@ -167,5 +209,18 @@ func (l *leader) noteStep(c *call) {
 	case c.cmd.GetSendCode() != nil && c.result.Verdict == journal.Done:
 		n.messages = stepUse{l.now, n.messages.arrivals + 1}
 		l.line.noMessage.count(0, 1)
+	case c.cmd.GetSignInByProvider() != nil:
+		l.noteReturn(c)
 	}
+}
+
+// noteReturn tells the waiting room of a trip. The provider has done its work also for a customer whom the journal refuses,
+// but a ticket that is old or was used says nothing about the present.
+func (l *leader) noteReturn(c *call) {
+	verdict := c.result.Verdict
+	if l.line.room == nil || verdict == journal.Repeated || verdict == journal.FactorUsed {
+		return
+	}
+	took := l.n.clock.now() - journal.Millis(c.cmd.GetSignInByProvider().GetIssuedMs())
+	l.line.room.Returned(time.Duration(took) * time.Millisecond)
 }

@@ -225,6 +225,8 @@ func (m *metrics) line(n *Node) {
 	m.value("netbank_line_there", "Customers waiting in line who have looked at their place lately, as far as the leader knows.", n.whileLeading(func() float64 { return n.roomSnapshot.Load().There }))
 	m.value("netbank_line_pace", "Customers admitted from the line per second, smoothed.", func() float64 { return n.Line().Pace.PerSecond })
 	m.value("netbank_line_rate", "Customers per second that the core and the sign-ins can serve, as estimated by the leader.", n.whileLeading(func() float64 { return n.roomSnapshot.Load().Carries }))
+	m.value("netbank_line_provider_pace", "Customers per second that the leader may send to the identity provider; 0 if its rate is not stated.",
+		n.whileLeading(func() float64 { return n.roomSnapshot.Load().ProviderPace }))
 	m.value("netbank_line_no_show_ratio", "Share of customers called from the line who do not come, 0 to 1.", n.whileLeading(func() float64 { return n.roomSnapshot.Load().NoShows }))
 	m.value("netbank_line_confirm_ratio", "Share of admitted customers who get as far as confirming, 0 to 1.", n.whileLeading(func() float64 { return n.roomSnapshot.Load().GoOn }))
 	m.add(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "netbank_line_flows_total", Help: "Customers admitted by this node without waiting in line."},

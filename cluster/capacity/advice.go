@@ -49,7 +49,7 @@ func (r *Report) Advice(redirect, debit Channel, mandates bool) journal.Advice {
 func (r *Report) adviceByLoad(redirect, debit Channel, mandates bool) journal.Advice {
 	full := redirect.Closed || redirect.Full || redirect.Wait >= FullFrom
 	// Both channels cost the core one debit, so a mandate helps only if the core has room for it.
-	room := r.DebitsSpare || !r.CoreBusy && (r.SignIns || r.Messages || redirect.Closed)
+	room := r.DebitsSpare || !r.CoreBusy && (r.SignIns || r.Messages || r.Provider || redirect.Closed)
 	switch {
 	case !full && !redirect.Busy && !r.Busy:
 		return journal.AdviceOpen

@@ -21,6 +21,7 @@ func TestAdvice(t *testing.T) {
 	f("the core is the limit", Report{Load: core}, line, free, "busy", "busy")
 	f("debits have unused share", Report{Load: spare}, line, free, "prefer-mandate", "busy")
 	f("sign-ins are the limit", Report{Load: signIns}, line, free, "prefer-mandate", "busy")
+	f("the identity provider is the limit", Report{Load: Load{Busy: true, Provider: true}}, line, free, "prefer-mandate", "busy")
 	f("debits are refused too", Report{Load: signIns}, line, line, "busy", "busy")
 	f("a long line", Report{Load: core}, Channel{Busy: true, Wait: FullFrom}, free, "full", "full")
 	f("confirmations are closed", Report{}, closed, free, "prefer-mandate", "full")

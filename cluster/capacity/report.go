@@ -66,6 +66,8 @@ type Load struct {
 	CoreBusy bool `json:"coreBusy,omitempty"`
 	// Messages says that the message gateway is the bottleneck.
 	Messages bool `json:"messages,omitempty"`
+	// Provider says that the identity provider is the bottleneck.
+	Provider bool `json:"provider,omitempty"`
 	// SignIns says that sign-ins are the bottleneck.
 	SignIns bool `json:"signIns,omitempty"`
 	// DebitsSpare says that debits use less than their share of the core.

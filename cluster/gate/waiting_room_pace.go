@@ -53,13 +53,13 @@ func (r *Room) measure(dt float64) {
 	m.window, m.windowAt = 0, r.now
 	slow := r.now - m.slowSince
 	// A core that has never been full may be many times faster than believed, and people who are told hours go away.
-	known := r.capacity.proven || r.capacity.stated > 0 || r.signIns || r.messages || m.windows > 0
+	known := r.capacity.proven || r.capacity.stated > 0 || r.signIns || r.messages || r.provider.binds || m.windows > 0
 	// The mean keeps the pace from before the line became slow, or closed: a flood of debits may be what closes it.
 	if (!r.closed && r.capacity.known || known && m.windows >= paceAfter) && (slow <= length || slow > paceMean) {
 		m.measured = min(m.measured+1, int(paceMean/paceWindow))
 		m.mean += (pace - m.mean) / float64(m.measured)
 	}
-	if r.messages { // the limit was there before it showed, so no recovery is to be expected
+	if r.messages || r.provider.binds { // the limit was there before it showed, so no recovery is to be expected
 		m.mean = min(m.mean, max(pace, m.perSecond))
 	}
 	if !r.closed || !known {

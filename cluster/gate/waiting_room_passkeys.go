@@ -7,6 +7,8 @@ const (
 	passkeySmooth = 2.0
 	// passkeyBurst is how many seconds' worth of spare capacity is saved up.
 	passkeyBurst = 0.5
+	// passwordDebt is how many seconds' worth of customers with a password the room makes up for, if too many have come in.
+	passwordDebt = 10.0
 )
 
 // passkeyFlows accounts for customers who sign in by passkey. They cost the core as much as others, and the checking of
@@ -60,6 +62,21 @@ func (p *passkeyFlows) entered(n float64, closed bool) {
 }
 
 func (p *passkeyFlows) open() bool { return p.spare > 0 && p.tokens > 0 }
+
+// passwordFlows is the room for customers who have a password, while the line waits for the identity provider. They may
+// come in without a turn like those with a passkey, as far as their passwords can be checked, too. The room cannot tell
+// who of those without a turn has a password, so all of them count.
+type passwordFlows struct {
+	spare  float64 // flows per second
+	tokens float64
+}
+
+// pass advances the time by dt seconds. Debts are bounded, because customers without a password go on adding to them.
+func (p *passwordFlows) pass(dt float64) {
+	p.tokens = clamp(p.tokens+p.spare*dt, -p.spare*passwordDebt, max(p.spare*passkeyBurst, 1))
+}
+
+func (p *passwordFlows) open() bool { return p.spare > 0 && p.tokens > 0 }
 
 // UsedPasskey records that a flow has needed no password. called says that it had taken a turn in the line.
 func (r *Room) UsedPasskey(called bool) {

@@ -28,13 +28,18 @@ type Step struct {
 
 // Steps are the steps that can slow the line.
 type Steps struct {
-	Passwords Step // Skipped leaves out those for whom Room.UsedPasskey is called
+	Passwords Step // Skipped leaves out those for whom Room.UsedPasskey is called, and those who have Departed
 	Messages  Step // one-time codes by text message
+	Provider  Provider
 }
 
 // SetSteps tells the room the state of the steps, which holds from the next Pass on. If Pass is given a rate of sign-ins,
 // that replaces Passwords.
-func (r *Room) SetSteps(s Steps) { r.steps = s }
+func (r *Room) SetSteps(s Steps) {
+	r.steps = s
+	r.steps.Passwords.Skipped += r.provider.share.part()
+	r.provider.set(s.Provider)
+}
 
 // leavers is the part of the customers who would need a step, but leave before it. Nobody reports them. They show when the
 // step idles although the line waits for it.
@@ -80,9 +85,17 @@ func (r *Room) stepLimits(dt, signIns float64) (passwords, messages flowLimit) {
 
 // limitBySteps sets the rates, and which step binds. The core can carry so many flows per second, and wants so many now.
 func (r *Room) limitBySteps(carried, wanted float64, passwords, messages flowLimit) {
-	r.lasting = min(carried, passwords.lasting, messages.lasting)
-	r.rate = min(wanted, passwords.now, messages.now)
-	r.signIns = passwords.now < min(wanted, messages.now)
-	r.messages = !r.signIns && messages.now < wanted
-	r.passkeys.spare = max(min(wanted, carried, messages.now)-passwords.now, 0)
+	provider := r.provider.limit()
+	signIns := min(passwords.now, provider.now)
+	r.lasting = min(carried, passwords.lasting, provider.lasting, messages.lasting)
+	r.rate = min(wanted, signIns, messages.now)
+	r.signIns = passwords.now < min(wanted, provider.now, messages.now)
+	r.provider.binds = !r.signIns && provider.now < min(wanted, messages.now)
+	r.messages = !r.signIns && !r.provider.binds && messages.now < wanted
+	r.passkeys.spare = max(min(wanted, carried, messages.now)-signIns, 0)
+	r.passwords.spare = 0
+	if r.provider.binds {
+		unusedChecks := (passwords.now - provider.now) * clamp(1-r.steps.Passwords.Skipped, stepShareMin, 1)
+		r.passwords.spare = min(r.passkeys.spare, unusedChecks)
+	}
 }

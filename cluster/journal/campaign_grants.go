@@ -12,7 +12,8 @@ import (
 //
 // C is UsableCapacity, B the peak of the partners without a grant at that time of day, G the grants of other
 // campaigns, and S the sign-ins a second of one node. Other sign-ins are B and the part of G that is not by mandate. If so
-// many nodes cannot run, the grant is what the most nodes carry. All arithmetic is in integers, so that every node agrees.
+// many nodes cannot run, the grant is what the most nodes carry. All those sign-ins must also fit into 0.8 times the identity
+// provider's rate, if that is stated. All arithmetic is in integers, so that every node agrees.
 
 // The parameters of grants. They are fixed: changing one changes the algorithm.
 const (
@@ -154,6 +155,9 @@ func (m *Machine) decideGrant(c *Campaign, given []uint32, outages []Activation)
 		grant := min(int64(step.Asked), (int64(c.Capacity)*bookable-others.payments)/ShareWhole)
 		if perNode > 0 && redirect > 0 {
 			grant = min(grant, (perNode*int64(nodes.Fixed+nodes.WorkersMax)-others.signIns)/redirect)
+		}
+		if rate := int64(m.policy.ProviderRate); rate > 0 && redirect > 0 {
+			grant = min(grant, (rate*bookable-others.signIns)/redirect)
 		}
 		if c.meets(i, outages) {
 			grant = 0

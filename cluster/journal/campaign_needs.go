@@ -8,6 +8,8 @@ type CampaignNeeds struct {
 	SignIns  int64 // a second, those of others included
 	Workers  int64 // for these sign-ins; 0 also if it is not known what a node can do
 	Outage   bool  // a step meets a planned outage; it counts for nothing else
+
+	ProviderRate int64 // that the identity provider needs for these sign-ins; 0 also if none is stated
 }
 
 // CampaignNeeds solves the formula of grants for the capacity and the workers, with today's figures. A campaign that has ended needs nothing.
@@ -30,8 +32,11 @@ func (m *Machine) CampaignNeeds(c *Campaign) (needs CampaignNeeds) {
 		if capacity := divideUp(int64(step.Asked)*ShareWhole+others.payments, bookable); capacity > needs.Capacity {
 			needs.Capacity, needs.Others = capacity, others.payments/ShareWhole
 		}
+		signIns := int64(step.Asked)*redirect + others.signIns
+		if m.policy.ProviderRate > 0 && redirect > 0 {
+			needs.ProviderRate = max(needs.ProviderRate, divideUp(signIns, bookable))
+		}
 		if perNode > 0 && redirect > 0 {
-			signIns := int64(step.Asked)*redirect + others.signIns
 			needs.SignIns = max(needs.SignIns, divideUp(signIns, ShareWhole))
 			needs.Workers = max(needs.Workers, divideUp(signIns, perNode)-int64(nodes.Fixed))
 		}

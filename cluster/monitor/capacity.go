@@ -120,6 +120,7 @@ func (c *Capacity) measure() capacity.Load {
 		Rates: ratesBetween(first, last), ConfirmWait: journal.Millis(wait[gate.Confirm].Milliseconds()), DebitWait: journal.Millis(wait[gate.Express].Milliseconds()),
 		SignIns:  status.Line.Closed && status.Line.Room.SignIns || c.Monitor.Bottleneck() == verdict.BottleneckSignIn,
 		Messages: status.Line.Closed && status.Line.Room.Messages,
+		Provider: status.Line.Closed && status.Line.Room.Provider,
 	}
 	shedding := false
 	for _, m := range c.Monitor.Members() {
@@ -131,7 +132,8 @@ func (c *Capacity) measure() capacity.Load {
 		}
 	}
 	debitsWait := wait[gate.Express] >= busyWait || last.refusedDebit >= recent.refusedDebit+busyRefusals
-	load.CoreBusy = debitsWait || wait[gate.Confirm] >= busyWait || status.Line.Closed && !status.Line.Room.SignIns && !load.Messages
+	lineForCore := status.Line.Closed && !status.Line.Room.SignIns && !load.Messages && !load.Provider
+	load.CoreBusy = debitsWait || wait[gate.Confirm] >= busyWait || lineForCore
 	load.Busy = load.CoreBusy || load.SignIns || shedding || status.Line.Closed || last.refusedAll >= recent.refusedAll+busyRefusals
 	debits, redirects := float64(last.debits-first.debits), float64(last.redirects-first.redirects)
 	load.DebitsSpare = !debitsWait && debits <= spareBelow*(1-c.Node.PolicyInForce().RedirectShare)*(debits+redirects)

@@ -110,6 +110,9 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	if second.Line > 0 && second.Bottleneck == "" && status.Line.Room.Messages {
 		second.Bottleneck = verdict.BottleneckMessages
 	}
+	if second.Line > 0 && second.Bottleneck == "" && status.Line.Room.Provider {
+		second.Bottleneck = verdict.BottleneckProvider
+	}
 	second.OwnMillis = int(status.Health.CommitDelay.Milliseconds())
 	if newLeader := s.workers == nil && !previous.At.IsZero(); newLeader {
 		second.OwnMillis = max(second.OwnMillis, int(now.Sub(previous.At).Milliseconds()))
@@ -118,6 +121,8 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	s.addNodes(&second, members)
 	second.AtCeiling = atCeiling(&status.Gate, &status.Seats)
 	facts.Ceiling, facts.RaiseBy, facts.Stated = status.Gate.Ceiling, raiseBy(status.Gate.Ceiling, &status.Seats), status.Seats.Stated
+	facts.ProviderPace = int(status.Line.Room.ProviderPace + 0.5)
+	facts.ProviderSlow = status.Line.Room.ProviderSlow
 
 	if s.workers == nil {
 		s.workers = newWorkers(now, previous)

@@ -84,7 +84,7 @@ func NewAutoscaler(c AutoscalerConfig) (*Autoscaler, error) {
 			return 0
 		}))
 	}
-	for limit := range expansion.LimitMessages + 1 {
+	for limit := range expansion.LimitIdentityProvider + 1 {
 		all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "netbank_expansion_limit", Help: "1 for the present bottleneck, else 0. 0 on nodes that do not lead.", ConstLabels: prometheus.Labels{"limit": limit.String()},
 		}, func() float64 {
@@ -142,6 +142,8 @@ func (as *Autoscaler) sample() expansion.Sample {
 	case !status.Line.Room.Closed:
 	case status.Line.Room.Messages:
 		s.Line = expansion.LineForMessages
+	case status.Line.Room.Provider:
+		s.Line = expansion.LineForIdentityProvider
 	case status.Line.Room.SignIns:
 		s.Line = expansion.LineForSignIns
 	default:

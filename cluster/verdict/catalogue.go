@@ -46,6 +46,8 @@ var (
 	}
 )
 
+var notForProvider = translated{"A higher level or more workers: all nodes share the identity provider.", "提高档位或增加工作节点：所有节点共用同一个身份提供方。"}
+
 // ifRoom begins each of raises, which are added to the remedy of AtCeiling and AtCapacity.
 var ifRoom = translated{" If the core's operators say that it has room, ", "如果核心系统运维人员确认还有余量，"}
 
@@ -219,6 +221,18 @@ var catalogue = map[Cause]entry{
 		translated{"The line moves as fast as the gateway takes one-time codes. Customers in line: {count}.", "排队速度取决于短信网关接收验证码的速度。当前有 {count} 位客户在排队。"},
 		translated{"Ask the provider for a higher rate limit or faster answers. The line follows by itself.", "请联系短信服务商提高发送速率上限或加快响应。排队速度会自动跟上。"},
 		translated{"A higher level or more workers: all nodes share the provider's limit.", "提高档位或增加工作节点：所有节点共用服务商的限额。"},
+	},
+	ProviderLimited: {
+		translated{"the identity provider is at its stated rate", "身份提供方已达声明的登录速率"},
+		translated{"The line sends {total} customers a second to the identity provider. Customers in line: {count}.", "每秒有 {total} 位客户被转至身份提供方。当前有 {count} 位客户在排队。"},
+		translated{"Have the identity provider's operators add capacity. Then state it with `netbank policy set --provider-rate N --reason \"the provider has room\"`.", "请联系身份提供方的运维人员扩容，再用 `netbank policy set --provider-rate N --reason \"the provider has room\"` 声明新的速率。"},
+		notForProvider,
+	},
+	ProviderSlow: {
+		translated{"the identity provider is slow", "身份提供方响应缓慢"},
+		translated{"Customers take long to return from the identity provider, so the line sends only {total} a second, less than its stated rate. Customers in line: {count}.", "客户从身份提供方返回所需的时间变长，因此每秒只转去 {total} 位，低于声明的速率。当前有 {count} 位客户在排队。"},
+		translated{"Have the identity provider's operators add capacity. The line follows by itself, up to the stated rate.", "请联系身份提供方的运维人员扩容。排队速度会自动跟上，最高到声明的速率。"},
+		notForProvider,
 	},
 	CodesFailing: {
 		translated{"the message gateway does not take one-time codes", "短信网关未接受验证码"},

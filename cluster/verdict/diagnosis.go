@@ -58,6 +58,11 @@ func (j *judge) delay(t *tries) Finding {
 	case !full:
 	case at(BottleneckMessages) > max(core, nodes, signIn):
 		f.Cause, f.Count = MessagesLimited, last.Line
+	case at(BottleneckProvider) > max(core, nodes, at(BottleneckSignIn)): // passwords may wait too, since they fill the room that it leaves
+		f = Finding{Cause: ProviderLimited, Count: last.Line, Total: j.facts.ProviderPace}
+		if j.facts.ProviderSlow {
+			f.Cause = ProviderSlow
+		}
 	case signIn > core && signIn >= nodes:
 		if f.Cause = SignInStorm; j.signIns(t).Cause != "" {
 			return j.signIns(t)

@@ -54,6 +54,7 @@ const (
 	BottleneckSignIn   Bottleneck = "sign-in"
 	BottleneckNodes    Bottleneck = "nodes"    // processors or connections
 	BottleneckMessages Bottleneck = "messages" // the message gateway
+	BottleneckProvider Bottleneck = "identity-provider"
 )
 
 // Second is a Sample with the details that Judge needs.
@@ -159,6 +160,9 @@ type Facts struct {
 	Ceiling int    // the most seats at the level in force
 	RaiseBy string // what would raise it, such as ByReserve
 	Stated  int    // the core's payments a second according to an operator; 0 if none says
+
+	ProviderPace int  // customers per second who may be sent to the identity provider
+	ProviderSlow bool // that is less than its stated rate allows, because trips are slow
 
 	LineWait time.Duration // of a customer who joins the slowest lane now, at its present pace; 0: not known
 	InDoubt  int           // payments

@@ -143,6 +143,25 @@ func TestWrongPasswordsOnAnIdleBankAreNoOutage(t *testing.T) {
 	b.reaches(t, None, 30)
 }
 
+func TestALineForTheIdentityProviderNamesItAndAsksForNoWorkers(t *testing.T) {
+	f := func(slow bool, want Cause, says string) {
+		t.Helper()
+		b := newBank(1)
+		for range 20 {
+			b.step(healthy(20), lined(BottleneckProvider), trouble(Trouble{Node: 1, SignInsWait: true}), fact(func(f *Facts) {
+				f.ProviderPace = 19
+				f.ProviderSlow = slow
+			}))
+		}
+		text := b.verdict.Text(English)
+		if b.verdict.Cause != want || !strings.Contains(text.Cause, says) || !strings.Contains(text.NoHelp, "more workers") {
+			t.Errorf("%s: %+v", b.verdict.Cause, text)
+		}
+	}
+	f(false, ProviderLimited, "sends 19 customers a second")
+	f(true, ProviderSlow, "only 19 a second, less than its stated rate")
+}
+
 func TestOneDecisionSaysWhetherMoreNodesHelp(t *testing.T) {
 	for at, want := range map[Bottleneck]Cause{BottleneckCore: AtCapacity, BottleneckSignIn: SignInStorm, BottleneckNodes: NodesOverloaded} {
 		b := newBank(1)

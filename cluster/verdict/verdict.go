@@ -44,6 +44,8 @@ const (
 	SignInStorm     Cause = "sign-in-storm"    // at Nodes; Count refusals in Seconds
 	SignInsStarved  Cause = "sign-ins-starved" // at Nodes, by other programs
 	MessagesLimited Cause = "messages-limited" // Count wait in line
+	ProviderLimited Cause = "provider-limited" // Count wait in line; Total are sent a second
+	ProviderSlow    Cause = "provider-slow"    // the same, but that is less than its stated rate allows
 	CodesFailing    Cause = "codes-failing"    // Count of Total requests in Seconds; Nodes had failures
 	NoticesFailing  Cause = "notices-failing"  // the same
 	RiskFailing     Cause = "risk-failing"     // the same
@@ -73,7 +75,8 @@ func Causes() []Cause {
 	return []Cause{
 		NoQuorum, NoLeader, ClockWrong, Maintenance, SecretRefused, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull, OwnDelay, CoreErrors, InDoubt,
 		CoreDeclines, CoreSlow, CodesFailing, RiskFailing, ProxyUntrusted, ProxyMissing, TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff,
-		NodeDown, NodesOverloaded, MessagesLimited, QueueLong, AtCeiling, AtCapacity, Held, Unexplained, Refusals, NoticesFailing, Stale, None,
+		NodeDown, NodesOverloaded, MessagesLimited, ProviderSlow, ProviderLimited, QueueLong, AtCeiling, AtCapacity,
+		Held, Unexplained, Refusals, NoticesFailing, Stale, None,
 	}
 }
 

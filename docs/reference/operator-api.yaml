@@ -1738,7 +1738,7 @@ components:
             additionalProperties: false
             required: [what, needed, available, text]
             properties:
-              what: {type: string, enum: [core, seats, workers, outage, decision]}
+              what: {type: string, enum: [core, seats, workers, identity-provider, outage, decision]}
               needed: {type: integer, description: "Payments a second of the core, seats, or workers; otherwise 0."}
               available: {type: integer}
               text: {type: string, description: "With the remedy."}
@@ -1826,7 +1826,7 @@ components:
       additionalProperties: false
       required: [what, text, workersHelp, nodes, signIn, processor, connections]
       properties:
-        what: {type: string, enum: [unknown, none, core, sign-in, processor, connections, messages]}
+        what: {type: string, enum: [unknown, none, core, sign-in, processor, connections, messages, identity-provider]}
         text: {type: string, description: "In a few words."}
         phrase: {$ref: "#/components/schemas/Phrase"}
         workersHelp: {type: boolean, description: "More workers would help; they never help a slow core."}

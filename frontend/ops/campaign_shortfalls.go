@@ -33,6 +33,9 @@ func shortfallsOf(m *journal.Machine, c *journal.Campaign) (all []Shortfall) {
 		add("workers", needs.Workers, most, phrase.New("shortfall.workers",
 			"needed", needs.Workers, "available", most, "rate", needs.SignIns, "each", nodes.SignIns, "fixed", nodes.Fixed))
 	}
+	if stated := int64(m.Policy().ProviderRate); needs.ProviderRate > stated {
+		add("identity-provider", needs.ProviderRate, stated, phrase.New("shortfall.identity-provider", "needed", needs.ProviderRate, "available", stated))
+	}
 	if needs.Capacity > 0 && len(all) == 0 {
 		add("decision", 0, 0, phrase.New("shortfall.decision"))
 	}

@@ -45,6 +45,32 @@ func TestShortfalls_AreExactlyWhatAFullGrantNeeds(t *testing.T) {
 	f(saleID, 0, 184, 24, "core 0/2627", journal.CampaignProposed)
 }
 
+func TestGrants_RespectTheIdentityProvidersRate(t *testing.T) {
+	f := func(rate, granted uint32, lacking string) {
+		t.Helper()
+		j := newJournalBank(t)
+		j.provide(1000, 100, 0)
+		j.must(&journal.Command{Body: &command.Command_PutPolicy{PutPolicy: &command.PutPolicy{
+			Fence: j.m.Policy().Version, Shares: make([]uint32, journal.PolicyClasses), ProviderRate: &rate, Reason: "measured", Operator: "ann", Detail: "rate",
+		}}})
+		j.announce(otherID, time.Hour, 20)
+		j.announce(saleID, time.Hour, 100)
+		id, _ := journal.ParsePaymentID(saleID)
+		c, _ := j.m.Campaign(1, id)
+		var got []string
+		for _, s := range shortfallsOf(j.m, &c) {
+			got = append(got, fmt.Sprintf("%s %d/%d", s.What, s.Available, s.Needed))
+		}
+		if c.PeakGrant() != granted || strings.Join(got, ", ") != lacking {
+			t.Errorf("at a rate of %d, %d are granted, and %q is lacking", rate, c.PeakGrant(), got)
+		}
+	}
+	f(0, 100, "")
+	f(50, 20, "identity-provider 50/150")
+	f(149, 99, "identity-provider 149/150")
+	f(150, 100, "")
+}
+
 func TestShortfalls_AreShownUntilTheCampaignEnds(t *testing.T) {
 	const lacking = "Workers: the bank needs 22, and can run 0."
 	a := newActionBank(t)

@@ -351,6 +351,7 @@ func TestScalePage_IsGreenOnlyWithoutABottleneckOrAClosedClass(t *testing.T) {
 	f(expansion.LimitCore, "More workers would not help", false)
 	f(expansion.LimitSignIn, "More workers help", false)
 	f(expansion.LimitMessages, "Bottleneck the message gateway", false)
+	f(expansion.LimitIdentityProvider, "Bottleneck the identity provider", false)
 	a.ann.preview("close-class?class=sign-in").confirm("storm")
 	f(expansion.LimitNone, "their class is closed", false)
 	a.cluster.change(1, func(n *ClusterNode) { n.Leader = false })

@@ -65,7 +65,8 @@ func (s *nodeStatus) agreeOnLineLength() {
 		for _, lane := range *s.Line.Lanes {
 			v.Line.Waiting += lane.Waiting
 		}
-		if v.Cause == verdict.MessagesLimited || v.Cause == verdict.AtCapacity {
+		switch v.Cause {
+		case verdict.MessagesLimited, verdict.ProviderLimited, verdict.ProviderSlow, verdict.AtCapacity:
 			v.Count = v.Line.Waiting
 		}
 		s.Health = healthOf(v)

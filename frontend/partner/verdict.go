@@ -18,7 +18,8 @@ func statusBy(v verdict.Verdict, express bool) string {
 			if !express {
 				return "PARTIAL_FAILURE"
 			}
-		case verdict.SignInStorm, verdict.SignInsStarved, verdict.MessagesLimited, verdict.AtCeiling, verdict.AtCapacity, verdict.QueueLong, verdict.NodesOverloaded:
+		case verdict.SignInStorm, verdict.SignInsStarved, verdict.MessagesLimited, verdict.ProviderLimited, verdict.ProviderSlow,
+			verdict.AtCeiling, verdict.AtCapacity, verdict.QueueLong, verdict.NodesOverloaded:
 			if !express {
 				status = "BUSY"
 			}

@@ -69,6 +69,8 @@ func bottleneckOf(found *expansion.Finding) verdict.Bottleneck {
 		return verdict.BottleneckSignIn
 	case found.Limit == expansion.LimitMessages:
 		return verdict.BottleneckMessages
+	case found.Limit == expansion.LimitIdentityProvider:
+		return verdict.BottleneckProvider
 	case found.Limit.Helps():
 		return verdict.BottleneckNodes
 	}

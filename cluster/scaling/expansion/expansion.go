@@ -47,10 +47,11 @@ type Line uint8
 
 // The states of the waiting line.
 const (
-	LineOpen        Line = iota
-	LineForSignIns       // closed, because no more passwords can be checked
-	LineForCore          // closed, because the core is at its capacity
-	LineForMessages      // closed, because the message gateway takes no more codes
+	LineOpen                Line = iota
+	LineForSignIns               // closed, because no more passwords can be checked
+	LineForCore                  // closed, because the core is at its capacity
+	LineForMessages              // closed, because the message gateway takes no more codes
+	LineForIdentityProvider      // closed, because the identity provider takes no more sign-ins
 )
 
 // Runner is the provider of workers, as seen by the reconciler.
@@ -90,11 +91,12 @@ const (
 	LimitProcessor
 	LimitConnections
 	LimitMessages
+	LimitIdentityProvider
 	Limits = 6 // the number of those before LimitMessages
 )
 
 func (l Limit) String() string {
-	names := [...]string{"unknown", "none", "core", SignIn.String(), Processor.String(), Connections.String(), "messages"}
+	names := [...]string{"unknown", "none", "core", SignIn.String(), Processor.String(), Connections.String(), "messages", "identity-provider"}
 	if int(l) < len(names) {
 		return names[l]
 	}
@@ -104,7 +106,7 @@ func (l Limit) String() string {
 func limitOf(p Part) Limit { return LimitSignIn + Limit(p) }
 
 // Helps reports whether more workers would help.
-func (l Limit) Helps() bool { return l >= LimitSignIn && l != LimitMessages }
+func (l Limit) Helps() bool { return l >= LimitSignIn && l < LimitMessages }
 
 // Move is a change of the target that should be made now.
 type Move struct {
@@ -227,6 +229,8 @@ func (e *Expansion) find(s *Sample) Finding {
 		f.Limit = LimitCore
 	case s.Line == LineForMessages:
 		f.Limit = LimitMessages
+	case s.Line == LineForIdentityProvider:
+		f.Limit = LimitIdentityProvider
 	case f.Nodes == 0 || s.Silent > f.Nodes:
 		f.Limit = LimitUnknown
 	default:

@@ -226,7 +226,7 @@ func (w *world) do(words []string) {
 	case "core":
 		w.s.Core = map[string]Core{"free": CoreFree, "full": CoreFull, "stalled": CoreStalled, "unreachable": CoreUnreachable}[arg(1)]
 	case "line":
-		w.s.Line = map[string]Line{"open": LineOpen, "sign-ins": LineForSignIns, "core": LineForCore, "messages": LineForMessages}[arg(1)]
+		w.s.Line = map[string]Line{"open": LineOpen, "sign-ins": LineForSignIns, "core": LineForCore, "messages": LineForMessages, "identity-provider": LineForIdentityProvider}[arg(1)]
 	case "provider":
 		w.stuck, w.cold, w.s.Runner.Problem = -1, -1, ""
 		switch arg(1) {

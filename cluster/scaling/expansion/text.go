@@ -16,6 +16,8 @@ func (e *Expansion) text(s *Sample, f *Finding) *phrase.Phrase {
 		return e.ofCore(s)
 	case LimitMessages:
 		return phrase.New("limit.messages-line")
+	case LimitIdentityProvider:
+		return phrase.New("limit.identity-provider-line")
 	case LimitNone:
 		return phrase.New("limit.none", "use", f.use())
 	}

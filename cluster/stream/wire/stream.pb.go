@@ -1526,14 +1526,16 @@ type Line struct {
 	WatermarkMs   int64                  `protobuf:"varint,2,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
 	PerSecond     float64                `protobuf:"fixed64,3,opt,name=per_second,json=perSecond,proto3" json:"per_second,omitempty"` // customers called per second
 	Waiting       uint32                 `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	Guessed       bool                   `protobuf:"varint,6,opt,name=guessed,proto3" json:"guessed,omitempty"`                         // the pace is a guess, because the line has only just closed
-	SlowForMs     int64                  `protobuf:"varint,7,opt,name=slow_for_ms,json=slowForMs,proto3" json:"slow_for_ms,omitempty"`  // for how long the line is expected to stay this slow
-	Then          float64                `protobuf:"fixed64,8,opt,name=then,proto3" json:"then,omitempty"`                              // customers called per second after that
-	Turns         []*Turn                `protobuf:"bytes,9,rep,name=turns,proto3" json:"turns,omitempty"`                              // when places in line will be called; none if nobody knows who is still there
-	Passkeys      bool                   `protobuf:"varint,10,opt,name=passkeys,proto3" json:"passkeys,omitempty"`                      // customers who need no password may come in without a turn
-	WaitMaxMs     uint32                 `protobuf:"varint,11,opt,name=wait_max_ms,json=waitMaxMs,proto3" json:"wait_max_ms,omitempty"` // the longest wait for which a customer may join; 0: any
-	Fair          bool                   `protobuf:"varint,12,opt,name=fair,proto3" json:"fair,omitempty"`                              // the line has lanes whenever it is closed
-	Lanes         *Lanes                 `protobuf:"bytes,13,opt,name=lanes,proto3" json:"lanes,omitempty"`                             // only when they have changed
+	Guessed       bool                   `protobuf:"varint,6,opt,name=guessed,proto3" json:"guessed,omitempty"`                                // the pace is a guess, because the line has only just closed
+	SlowForMs     int64                  `protobuf:"varint,7,opt,name=slow_for_ms,json=slowForMs,proto3" json:"slow_for_ms,omitempty"`         // for how long the line is expected to stay this slow
+	Then          float64                `protobuf:"fixed64,8,opt,name=then,proto3" json:"then,omitempty"`                                     // customers called per second after that
+	Turns         []*Turn                `protobuf:"bytes,9,rep,name=turns,proto3" json:"turns,omitempty"`                                     // when places in line will be called; none if nobody knows who is still there
+	Passkeys      bool                   `protobuf:"varint,10,opt,name=passkeys,proto3" json:"passkeys,omitempty"`                             // customers who need no password may come in without a turn
+	WaitMaxMs     uint32                 `protobuf:"varint,11,opt,name=wait_max_ms,json=waitMaxMs,proto3" json:"wait_max_ms,omitempty"`        // the longest wait for which a customer may join; 0: any
+	Fair          bool                   `protobuf:"varint,12,opt,name=fair,proto3" json:"fair,omitempty"`                                     // the line has lanes whenever it is closed
+	Lanes         *Lanes                 `protobuf:"bytes,13,opt,name=lanes,proto3" json:"lanes,omitempty"`                                    // only when they have changed
+	Passwords     bool                   `protobuf:"varint,14,opt,name=passwords,proto3" json:"passwords,omitempty"`                           // customers who have a password may come in without a turn
+	ProviderFull  bool                   `protobuf:"varint,15,opt,name=provider_full,json=providerFull,proto3" json:"provider_full,omitempty"` // nobody may be sent to the identity provider now
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1650,6 +1652,20 @@ func (x *Line) GetLanes() *Lanes {
 		return x.Lanes
 	}
 	return nil
+}
+
+func (x *Line) GetPasswords() bool {
+	if x != nil {
+		return x.Passwords
+	}
+	return false
+}
+
+func (x *Line) GetProviderFull() bool {
+	if x != nil {
+		return x.ProviderFull
+	}
+	return false
 }
 
 // Lanes is a waiting.Lanes.
@@ -2080,6 +2096,9 @@ type Steps struct {
 	// Customers let in since the sender started, except those who went past a closed line.
 	WithSession    uint64 `protobuf:"varint,3,opt,name=with_session,json=withSession,proto3" json:"with_session,omitempty"`
 	WithoutSession uint64 `protobuf:"varint,4,opt,name=without_session,json=withoutSession,proto3" json:"without_session,omitempty"`
+	HasProvider    bool   `protobuf:"varint,5,opt,name=has_provider,json=hasProvider,proto3" json:"has_provider,omitempty"`    // the sender is set up for an identity provider
+	ProviderDown   bool   `protobuf:"varint,6,opt,name=provider_down,json=providerDown,proto3" json:"provider_down,omitempty"` // it cannot reach it
+	Departures     uint64 `protobuf:"varint,7,opt,name=departures,proto3" json:"departures,omitempty"`                         // customers whom it has sent there since it started
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2138,6 +2157,27 @@ func (x *Steps) GetWithSession() uint64 {
 func (x *Steps) GetWithoutSession() uint64 {
 	if x != nil {
 		return x.WithoutSession
+	}
+	return 0
+}
+
+func (x *Steps) GetHasProvider() bool {
+	if x != nil {
+		return x.HasProvider
+	}
+	return false
+}
+
+func (x *Steps) GetProviderDown() bool {
+	if x != nil {
+		return x.ProviderDown
+	}
+	return false
+}
+
+func (x *Steps) GetDepartures() uint64 {
+	if x != nil {
+		return x.Departures
 	}
 	return 0
 }
@@ -5691,7 +5731,7 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\bR\bapproved\"H\n" +
 	"\x06Levels\x12\x14\n" +
 	"\x05words\x18\x01 \x03(\x06R\x05words\x12(\n" +
-	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\xf7\x02\n" +
+	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\xba\x03\n" +
 	"\x04Line\x12\x16\n" +
 	"\x06closed\x18\x01 \x01(\bR\x06closed\x12!\n" +
 	"\fwatermark_ms\x18\x02 \x01(\x03R\vwatermarkMs\x12\x1d\n" +
@@ -5706,7 +5746,9 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\bR\bpasskeys\x12\x1e\n" +
 	"\vwait_max_ms\x18\v \x01(\rR\twaitMaxMs\x12\x12\n" +
 	"\x04fair\x18\f \x01(\bR\x04fair\x12+\n" +
-	"\x05lanes\x18\r \x01(\v2\x15.netbank.stream.LanesR\x05lanesJ\x04\b\x04\x10\x05\"y\n" +
+	"\x05lanes\x18\r \x01(\v2\x15.netbank.stream.LanesR\x05lanes\x12\x1c\n" +
+	"\tpasswords\x18\x0e \x01(\bR\tpasswords\x12#\n" +
+	"\rprovider_full\x18\x0f \x01(\bR\fproviderFullJ\x04\b\x04\x10\x05\"y\n" +
 	"\x05Lanes\x120\n" +
 	"\x06active\x18\x01 \x03(\v2\x18.netbank.stream.LineLaneR\x06active\x12\x1d\n" +
 	"\n" +
@@ -5753,12 +5795,17 @@ const file_stream_proto_rawDesc = "" +
 	"\n" +
 	"grant_ages\x18\x15 \x03(\v2\x18.netbank.stream.GrantAgeR\tgrantAges\x12+\n" +
 	"\x05steps\x18\x16 \x01(\v2\x15.netbank.stream.StepsR\x05stepsB\x0f\n" +
-	"\r_clock_off_us\"\xb9\x01\n" +
+	"\r_clock_off_us\"\xa1\x02\n" +
 	"\x05Steps\x122\n" +
 	"\tpasswords\x18\x01 \x01(\v2\x14.netbank.stream.StepR\tpasswords\x120\n" +
 	"\bmessages\x18\x02 \x01(\v2\x14.netbank.stream.StepR\bmessages\x12!\n" +
 	"\fwith_session\x18\x03 \x01(\x04R\vwithSession\x12'\n" +
-	"\x0fwithout_session\x18\x04 \x01(\x04R\x0ewithoutSession\"W\n" +
+	"\x0fwithout_session\x18\x04 \x01(\x04R\x0ewithoutSession\x12!\n" +
+	"\fhas_provider\x18\x05 \x01(\bR\vhasProvider\x12#\n" +
+	"\rprovider_down\x18\x06 \x01(\bR\fproviderDown\x12\x1e\n" +
+	"\n" +
+	"departures\x18\a \x01(\x04R\n" +
+	"departures\"W\n" +
 	"\x04Step\x12\x1d\n" +
 	"\n" +
 	"per_second\x18\x01 \x01(\x01R\tperSecond\x12\x18\n" +

@@ -47,7 +47,7 @@ type Campaign struct {
 
 // Shortfall is something that the bank lacks today to grant a campaign in full.
 type Shortfall struct {
-	What      string `json:"what"` // core (in payments a second), seats, workers; or without figures: outage, decision
+	What      string `json:"what"` // core (in payments a second), seats, workers, identity-provider (in sign-ins a second); or without figures: outage, decision
 	Needed    int64  `json:"needed"`
 	Available int64  `json:"available"`
 	Text      string `json:"text"` // with the remedy

@@ -71,7 +71,7 @@ func LimitAdviceOf(l *Limit) *phrase.Phrase {
 	switch {
 	case l.WorkersHelp:
 		return phrase.New("advice.workers-help")
-	case l.What == expansion.LimitCore.String(), l.What == expansion.LimitMessages.String():
+	case l.What == expansion.LimitCore.String(), l.What == expansion.LimitMessages.String(), l.What == expansion.LimitIdentityProvider.String():
 		return phrase.New("advice.workers-useless")
 	}
 	return nil
