@@ -28,7 +28,7 @@ export RAPID_SEED ?= $(TEST_SEED)
 export NETBANK_SEED ?= $(TEST_SEED)
 # After `. bank/operator/env`, the tests' commands would reach that bank, with its credentials.
 unexport NETBANK_OPERATOR NETBANK_OPERATOR_TOKEN_FILE NETBANK_OPERATOR_CA NETBANK_OPERATOR_CERT NETBANK_OPERATOR_KEY
-# With -short, the simulator and the benchmarks run a sample.
+# With -short, the simulator and the benchmarks run a sample, and `browser` leaves out Keycloak.
 SWEEP ?= -short
 BASE ?= HEAD~1
 # Only the race detector needs cgo. All else is compiled without it, so that less is compiled twice.
@@ -108,7 +108,7 @@ test-extra: go-version
 	$(call stage,generated purego)
 	$(call stage,installation)
 
-test-long: ## test-all with upgrades from all releases, every benchmark, JMeter, wrk and vegeta, every seed and scenario of the simulator, four times as many random histories, and a new seed
+test-long: ## test-all with upgrades from all releases, every benchmark, JMeter, wrk, vegeta and Keycloak, every seed and scenario of the simulator, four times as many random histories, and a new seed
 	@seed=$$((RANDOM + 1)); echo "TEST_SEED=$$seed"; \
 	$(MAKE) --no-print-directory test-all UPGRADE_FROM='$(RELEASES)' SWEEP= RAPID_CHECKS=400 RAPID_SEED=$$seed NETBANK_SEED=$$seed
 
@@ -191,8 +191,12 @@ system: programs ## test the real programs, with crashes, browsers, the data of 
 system-1 system-2:
 	$(call tier,system:$(@:system-%=%)/2)
 
-browser compat:
-	$(call tier,$@)
+browser:
+	$(call tier,browser) $(if $(SWEEP),-skip TestKeycloak)
+	@[ -z '$(SWEEP)' ] || echo "Left out, and run by 'make test-long': signing in through Keycloak."
+
+compat:
+	$(call tier,compat)
 
 strict:
 	$(call tier,strict) -p 1 -parallel 1
@@ -206,7 +210,7 @@ installation: build
 screenshots: go-version needs ## save pictures of the customer pages and the console in results/screenshots, in both languages, light and dark
 	@mkdir -p results/screenshots
 	NETBANK_SCREENSHOTS=$(CURDIR)/results/screenshots $(GO) test -tags browser -count=1 \
-		-run 'TestAxeFindsNothingOnAnyPage|TestTheLineInABrowser|TestComputerAndPhone|TestConsole|TestNow' ./tests/browser
+		-run 'TestAxeFindsNothingOnAnyPage|TestTheLineInABrowser|TestComputerAndPhone|TestConsole|TestNow|TestOIDCProvider' ./tests/browser
 
 console-picture: go-version needs ## take docs/img/console.png again, of a demo cluster under load (two minutes)
 	NETBANK_CONSOLE_PICTURE=$(CURDIR)/docs/img/console.png $(GO) test -tags browser -count=1 -run TestPictureOfTheConsole ./tests/browser

@@ -15,7 +15,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if cache, err := os.UserCacheDir(); err == nil { // .ci/needs-load-tools installs there, and HAProxy is in /usr/sbin
+	if cache, err := os.UserCacheDir(); err == nil { // .ci/needs-tools installs there, and HAProxy is in /usr/sbin
 		_ = os.Setenv("PATH", filepath.Join(cache, "netbank", "bin")+":"+os.Getenv("PATH")+":/usr/sbin")
 	}
 	os.Exit(programs.Test(m))

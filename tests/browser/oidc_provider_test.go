@@ -1,0 +1,191 @@
+//go:build browser
+
+package browser
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/page"
+
+	"netbank/bench/ports"
+	"netbank/internal/lab/harness"
+	"netbank/internal/oidc"
+	"netbank/tests/programs"
+)
+
+// npmBank is a bank whose identity provider is the npm package oidc-provider.
+type npmBank struct {
+	*providerBank
+	browser context.Context
+	issuer  string
+	secret  string
+}
+
+// TestOIDCProvider takes customers through an identity provider that shares no code with netbank. The pages' content security
+// policy stays in force, except where axe-core looks at them.
+func TestOIDCProvider(t *testing.T) {
+	t.Parallel()
+	b := &npmBank{providerBank: initBank(t), browser: startBrowser(t), issuer: "http://" + ports.ForTest(t, 1).Addrs[0], secret: rand.Text()}
+	writeFile(t, b.besideConfig("oidc.secret"), b.secret)
+	b.configure(fmt.Sprintf(`
+oidc-issuer: %s
+oidc-client-id: netbank
+oidc-secret-file: oidc.secret
+oidc-customer-claim: customer_id
+oidc-scopes: [bank]
+oidc-password-url: %[1]s/password
+`, b.issuer))
+	b.start()
+
+	t.Run("WhileItIsDown_ThePageWaitsAndGoesOnByItself", b.waitsForTheProvider) // which it starts
+	if t.Failed() {
+		return
+	}
+	t.Run("ACustomerCancels_Pays_AndSignsOutOfBoth", b.cancelsPaysAndSignsOut)
+	t.Run("ACustomerFreezes", b.freezes)
+	for _, language := range []string{"en", "zh-CN"} {
+		t.Run("AxeFindsNothing_"+language, func(t *testing.T) { b.walk(b.inspector(t, language)) })
+	}
+	t.Run("AfterTheLine_TheLinkLeadsToTheProvider", b.waitsInLine)
+}
+
+// startProvider runs the provider for as long as the bank.
+func (b *npmBank) startProvider(t *testing.T) {
+	t.Helper()
+	script, err := filepath.Abs("testdata/oidc-provider/provider.mjs")
+	if err != nil {
+		t.Fatal(err)
+	}
+	provider := programs.Start(b.t, harness.Command{Program: installed(t, "oidc-provider", "make needs"), Args: []string{script, b.issuer, b.Customer.URL, b.secret}})
+	if err := provider.Await(t.Context(), b.issuer+oidc.DiscoveryPath, stepLimit); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// logsIn fills in the provider's form.
+func (v *visitor) logsIn(login string) {
+	v.t.Helper()
+	v.sees(`input[name="login"]`)
+	v.fill(`input[name="login"]`, login)
+	v.fill(`input[name="password"]`, "any")
+	v.click(".login-submit")
+}
+
+func (b *npmBank) inspector(t *testing.T, language string) *inspector {
+	t.Helper()
+	v := b.visit(t, b.browser, language)
+	call(v, page.SetBypassCSP, page.SetBypassCSPParams{Enabled: true})
+	return &inspector{visitor: v, axe: axe(t), language: language, pictures: os.Getenv("NETBANK_SCREENSHOTS")}
+}
+
+func (b *npmBank) waitsForTheProvider(t *testing.T) {
+	id, link := b.simplePay(t)
+	for _, language := range []string{"en", "zh-CN"} {
+		i := b.inspector(t, language)
+		i.at("sign-in-provider-down", link)
+		evaluate[string](i.visitor, `document.querySelector('#provider').href += '`+stays+`'`)
+		i.click("#provider")
+		i.sees(".state.wait")
+		i.look("provider-down")
+		i.at("freeze-provider-down", i.host()+"/freeze")
+	}
+	v := b.visit(t, b.browser, "en")
+	v.open(link)
+	v.reads("Our sign-in service is not answering")
+	v.click("#provider")
+	v.reads("as soon as it is back")
+	b.startProvider(t)
+	v.logsIn(v.who.Username)
+	v.finishesPayment(id)
+}
+
+func (b *npmBank) cancelsPaysAndSignsOut(t *testing.T) {
+	v := b.visit(t, b.browser, "en")
+	id, link := b.simplePay(t)
+	v.open(link)
+	v.click("#provider")
+	v.click(`a[href$="/abort"]`)
+	v.reads("the sign-in was cancelled")
+	v.arrivesAt(v.host() + "/pay/" + id)
+
+	v.click("#provider")
+	v.logsIn(v.who.Username)
+	v.finishesPayment(id)
+
+	v.signsOut()
+	v.click(`a[href^="` + b.issuer + `"]`)
+	v.click(`button[name="logout"]`) // which the provider shows only to a browser that is signed in there
+	v.arrivesAt(v.host() + oidc.SignedOutPath)
+	v.sees(".state.good")
+	v.open(v.host() + "/payments")
+	v.sees("#provider")
+}
+
+func (b *npmBank) freezes(t *testing.T) {
+	v := b.visit(t, b.browser, "en")
+	v.open(v.host() + "/freeze")
+	v.click("#provider")
+	v.logsIn(v.who.Username)
+	v.reads("Your account is frozen")
+
+	// The provider still has a session, and still lets the customer in.
+	_, link := b.simplePay(t)
+	v.open(link)
+	v.click("#provider")
+	v.logsIn(v.who.Username)
+	v.until("the customer is blocked", func() bool { return strings.Contains(v.where(), "/blocked") })
+}
+
+// walk looks at the pages that differ at a bank with a provider.
+func (b *npmBank) walk(i *inspector) {
+	_, link := b.simplePay(i.t)
+	i.at("sign-in-provider", link)
+	i.click("details summary")
+	i.sees("#password")
+	i.look("sign-in-provider-unfolded")
+	i.at("sign-in-provider-again", link+"&why=provider-again")
+	i.click("#provider")
+	i.logsIn("stranger")
+	i.sees(".state.bad")
+	i.look("provider-refused")
+	i.at("freeze-provider", i.host()+"/freeze")
+	i.at("reset-provider", i.host()+"/reset")
+
+	i.open(link)
+	i.click(`.hint a[href^="` + b.issuer + `"]`)
+	i.click(`button[name="logout"]`)
+	i.click("#provider")
+	i.logsIn(i.who.Username)
+	i.sees(".reserved-text")
+	i.at("security-provider", i.host()+"/security")
+	i.signsOut()
+	i.look("signed-out-provider")
+}
+
+// waitsInLine reaches the sign-in page by the waiting page's poll, after which Chromium would block a redirect to the provider.
+func (b *npmBank) waitsInLine(t *testing.T) {
+	b.operate("policy", "set", "--core-capacity=1", "--reason=test", "--yes")
+	v := b.visit(t, b.browser, "en")
+	var id, link string
+	v.until("the customer waits in line", func() bool {
+		b.closeLine(t)
+		id, link = b.simplePay(t)
+		v.open(link)
+		return strings.Contains(v.text(), "You are in line")
+	})
+	evaluate[bool](v, `window.waited = true`)
+	b.operate("policy", "set", "--core-capacity=1000", "--reason=test", "--yes")
+	v.sees("#provider")
+	if !evaluate[bool](v, `window.waited === true`) {
+		t.Error("the browser has loaded the sign-in page itself, so this test says nothing about the poll")
+	}
+	v.click("#provider")
+	v.logsIn(v.who.Username)
+	v.finishesPayment(id)
+}
