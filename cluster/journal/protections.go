@@ -20,6 +20,7 @@ const (
 	ProtectFreeze             ProtectionKind = "freeze"
 	ProtectPassword           ProtectionKind = "password" // that the customer has chosen
 	ProtectRecovery           ProtectionKind = "recovery" // or an import that has revoked a credential
+	ProtectMove               ProtectionKind = "move"     // to the identity provider, or back
 	ProtectRemoval            ProtectionKind = "removal"  // or an import that has given the id to another person
 	ProtectPasskey            ProtectionKind = "passkey"
 	ProtectAccount            ProtectionKind = "account"      // that an import has removed
@@ -112,6 +113,7 @@ func (k *keeper) keepCustomer(access *accessRecord) {
 	case !known:
 	case was.Epoch.SamePerson(access.epoch):
 		if now, ok := k.later.customer(id); ok {
+			k.keepMove(&old, &now, name)
 			k.keepCredentials(&old, &now, name)
 			k.keepAccounts(&old, &now, name)
 			k.keepPasskeys(&old, &now, name)
@@ -197,17 +199,36 @@ func (h importHistory) addRevoked(other importHistory) {
 	}
 }
 
+// keepMove keeps where the customer signs in, so that neither an erased hash nor the provider lets anybody in again. The
+// password of a move back may be the very fault that the restore is to undo, so that customer is also blocked.
+func (k *keeper) keepMove(old, now *Customer, name string) {
+	if !k.descends || old.ByProvider == now.ByProvider || !k.keeps(ProtectMove, name, true) {
+		return
+	}
+	later := k.later.importHistory(customerHistoryKey(old.ID))
+	// keepCredentials finds revoked factors by comparing the histories, so they must still differ.
+	later.Former = slices.DeleteFunc(later.Former, func(f *command.FormerCredential) bool { return f.Secret != command.Secret_SECRET_PASSWORD })
+	k.takeCredentials(old, now, CredentialPassword, later)
+	if !now.ByProvider {
+		k.blockFor(old.ID, "left the identity provider after the restored moment; check the new password, or recover the customer")
+	}
+}
+
 // keepCredentials replaces revoked credentials by their successors. Unless only the customer has acted, the successors may
 // be the very fault that the restore is to undo, so the customer is also blocked.
 func (k *keeper) keepCredentials(old, now *Customer, name string) {
-	m, key := k.m, customerHistoryKey(old.ID)
-	history, later := m.importHistory(key), k.later.importHistory(key)
+	key := customerHistoryKey(old.ID)
+	history, later := k.m.importHistory(key), k.later.importHistory(key)
 	chosen := now.PasswordChanged > old.PasswordChanged
-	revoked := CredentialPassword.only(chosen)
+	revoked := CredentialPassword.only(chosen || now.Recovered > old.Recovered)
 	for i, c := range old.credentials() {
 		reset := k.descends && now.Protected&c.kind != 0 && k.later.newest < VersionDecisions // before there were histories
 		replaced := !bytes.Equal(*c.sealed, *now.credentials()[i].sealed)
-		revoked |= c.kind.only(later.revokedIn(c.secret) > history.revokedIn(c.secret) || replaced && (reset || later.isRevoked(*c.sealed)))
+		presentRevoked := replaced && (reset || later.isRevoked(*c.sealed))
+		// A move revokes former passwords too. If it is being undone, they are no reason to keep it.
+		onlyMoved := c.kind == CredentialPassword && old.ByProvider != now.ByProvider && !now.guarded().has(c.kind)
+		moreRevoked := later.revokedIn(c.secret) > history.revokedIn(c.secret) && !onlyMoved
+		revoked.add(c.kind, presentRevoked || moreRevoked)
 	}
 	kind := ProtectRecovery
 	if revoked == CredentialPassword && chosen && later.Revision == history.Revision && now.Protected == old.Protected {
@@ -216,6 +237,16 @@ func (k *keeper) keepCredentials(old, now *Customer, name string) {
 	if revoked == 0 || !k.keeps(kind, name, true) {
 		return
 	}
+	k.takeCredentials(old, now, revoked, later)
+	if kind == ProtectRecovery {
+		k.blockFor(old.ID, "credentials were revoked after the restored moment; check the new ones, or recover the customer again")
+	}
+}
+
+// takeCredentials stores the later state's credentials of these kinds. Where the customer signs in goes with the password.
+func (k *keeper) takeCredentials(old, now *Customer, revoked Credentials, later importHistory) {
+	m, key := k.m, customerHistoryKey(old.ID)
+	history := m.importHistory(key)
 	for i, c := range old.credentials() {
 		if revoked&c.kind != 0 {
 			*c.sealed = *now.credentials()[i].sealed
@@ -224,6 +255,8 @@ func (k *keeper) keepCredentials(old, now *Customer, name string) {
 	if revoked&CredentialPassword != 0 {
 		m.countOldHash(old.OldHash, now.OldHash)
 		old.PasswordChanged, old.OldHash, old.RehashedFrom = now.PasswordChanged, now.OldHash, now.RehashedFrom
+		old.ByProvider = now.ByProvider
+		old.Recovered = max(old.Recovered, now.Recovered)
 	}
 	old.Protection = Protection{old.Protected | now.Protected&revoked, old.Resets | now.Resets&revoked, old.Stale | now.Stale&revoked}
 	history.Tracked, history.Incomplete = history.Tracked|later.Tracked&uint32(revoked), history.Incomplete|later.Incomplete
@@ -231,9 +264,6 @@ func (k *keeper) keepCredentials(old, now *Customer, name string) {
 	m.putImportHistory(key, history)
 	m.putRecord(old)
 	m.guardReset(old.ID, revoked)
-	if kind == ProtectRecovery {
-		k.blockFor(old.ID, "credentials were revoked after the restored moment; check the new ones, or recover the customer again")
-	}
 }
 
 func (k *keeper) keepPasskeys(old, now *Customer, name string) {

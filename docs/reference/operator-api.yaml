@@ -1061,7 +1061,7 @@ paths:
     post:
       operationId: unlock
       summary: Unlock a customer who is locked after too many wrong attempts. It is idempotent.
-      description: The reason may also be in the body, as for a block. The role support ends only the lock after wrong passwords, and gets 409 until all coordinators are upgraded.
+      description: The reason may also be in the body, as for a block. The role support ends only the lock after wrong passwords, and gets 409 for a customer of the identity provider, and until all coordinators are upgraded.
       parameters: [{$ref: '#/components/parameters/DryRun'}, {$ref: '#/components/parameters/Reason'}]
       responses:
         '200': {description: "Done; with dryRun there is such a customer.", content: {application/json: {schema: {type: object, required: [result], properties: {result: {type: string, enum: [unlocked, nothing was changed]}, blocked: {type: boolean, description: "Operators have blocked the customer, who still cannot sign in."}, codesLocked: {type: boolean, description: "A lock after wrong codes stays, because the caller has the role support."}, effect: {type: array, items: {type: string}}, effectPhrases: {$ref: '#/components/schemas/Phrases'}}}}}}
@@ -1077,7 +1077,7 @@ paths:
     post:
       operationId: issueResetCode
       summary: Issue a one-time code that sets a new password together with the customer's second factor. Mandates and passkeys stay.
-      description: It needs no approval. It is refused for a blocked customer, without a second factor, for 7 days after a change of one, and after five wrong ones. A repeat ends this route's earlier code, but never a recovery's.
+      description: It needs no approval. It is refused for a customer of the identity provider, for a blocked one, without a second factor, for 7 days after a change of one, and after five wrong ones. A repeat ends this route's earlier code, but never a recovery's.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CustomerRequest'}}}}
       responses:
@@ -1109,7 +1109,7 @@ paths:
     post:
       operationId: recoverCustomer
       summary: End a customer's session, password, known devices, passkeys and mandates in one step, and issue a one-time code for a new password.
-      description: It waits for a second operator while approval is on. A repeat issues a new code, and ends the one before.
+      description: It waits for a second operator while approval is on. A repeat issues a new code, and ends the one before. A customer of the identity provider gets no code and is left blocked; unblock and block are refused, and recovery is missing without a new authenticator.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/RecoverRequest'}}}}
       responses:
@@ -1510,7 +1510,7 @@ components:
           additionalProperties: false
           required: [code, validMinutes]
           properties:
-            code: {type: string, description: "Sets a new password, once."}
+            code: {type: string, description: "Sets a new password, once. Empty for a customer of the identity provider."}
             validMinutes: {type: integer, description: "Counted from the recovery, or from its approval."}
             page: {type: string, description: "Where the customer enters the code."}
             totp: {type: string, description: "The seed of the new authenticator, in base32."}
@@ -2055,6 +2055,7 @@ components:
             required: [name, added]
             properties: {name: {type: string}, added: {type: string, format: date-time}, used: {type: string, format: date-time}}
         protected: {type: array, items: {type: string, enum: [password, authenticator, phone]}, description: "Set by a reset or a recovery. An import replaces them only if its line resets them."}
+        signIn: {type: string, enum: [password, provider], description: "Where the customer signs in: with a password, or at the bank's identity provider."}
         oldHash: {type: boolean, description: "The password still has the hash of another system, which the next sign-in replaces."}
         bankLimits:
           type: array
@@ -2380,6 +2381,7 @@ components:
                     records: {type: integer}
                     ids: {type: array, maxItems: 10, items: {type: integer}}
         oldHashes: {type: integer, description: "Imported lines with the password hash of another system."}
+        ignoredPasswords: {type: integer, description: "Imported lines with a password or a hash for a customer of the identity provider."}
         revokedMandates: {type: integer, description: "Of people whose id goes to another person; like the next four, also in a dry run."}
         removedPasskeys: {type: integer}
         replacedPasswords: {type: integer}

@@ -67,17 +67,17 @@ func TestCustomerState_IsWhatTheJournalSays(t *testing.T) {
 			t.Errorf("%d %s, want %s", w.Code, w.Body, want)
 		}
 	}
-	f(`{"customer":7,"username":"wang","locks":[]}`)
+	f(`{"customer":7,"username":"wang","signIn":"password","locks":[]}`)
 	now := journal.MillisOf(time.Now())
 	tried := now.Time().Add(-time.Minute)
 	wrong := journal.Lane{Failures: journal.LockAfter, LastAttempt: journal.MillisOf(tried)}
 	b.access = journal.Access{Epoch: 3, SignedIn: now, Lanes: [3]journal.Lane{{Failures: journal.LockAfter - 1, LastAttempt: now}, wrong, {Failures: journal.LockAfter, LastAttempt: 1}}}
 	stamp := func(at time.Time) string { return at.UTC().Format(time.RFC3339Nano) }
 	until := stamp((wrong.LastAttempt + journal.LockFor).Time())
-	f(`{"customer":7,"username":"wang","locks":[{"what":"password-known-device","until":"` + until + `"}],"signedIn":"` + stamp(now.Time()) + `","session":true}`)
+	f(`{"customer":7,"username":"wang","signIn":"password","locks":[{"what":"password-known-device","until":"` + until + `"}],"signedIn":"` + stamp(now.Time()) + `","session":true}`)
 	b.access = journal.Access{Epoch: 3, SignedIn: 1000, Ended: true, Blocked: true}
 	b.block = journal.Block{At: 2000, Reason: "password stolen", Operator: "ann"}
-	f(`{"customer":7,"username":"wang","block":{"customer":7,"username":"wang","since":"1970-01-01T00:00:02Z","operator":"ann","reason":"password stolen"},"blocks":[{"customer":7,"username":"wang","since":"1970-01-01T00:00:02Z","operator":"ann","reason":"password stolen"}],"locks":[],"signedIn":"1970-01-01T00:00:01Z"}`)
+	f(`{"customer":7,"username":"wang","signIn":"password","block":{"customer":7,"username":"wang","since":"1970-01-01T00:00:02Z","operator":"ann","reason":"password stolen"},"blocks":[{"customer":7,"username":"wang","since":"1970-01-01T00:00:02Z","operator":"ann","reason":"password stolen"}],"locks":[],"signedIn":"1970-01-01T00:00:01Z"}`)
 }
 
 func TestBlockingACustomer(t *testing.T) {

@@ -176,6 +176,9 @@ func (p *port) prepareBlock(r *http.Request, c *command.BlockCustomer, customer 
 		}
 		effect = append(effect, phrase.New("effect.unblock", "number", id))
 	}
+	if customer.ByProvider && customer.Recovered != 0 {
+		effect = append(effect, phrase.Warning(phrase.New("effect.unblock-provider", "time", timeOf(customer.Recovered))))
+	}
 	remaining, err := p.remaining(customer)
 	return append(effect, remaining...), err
 }

@@ -146,7 +146,11 @@ func (p *port) unlock(w http.ResponseWriter, r *http.Request) {
 	effect := sentences{phrase.New("effect.unlock", "customer", customer.ID)}
 	name, cmd := "unlock", &journal.Command{Body: &command.Command_Unlock{Unlock: &command.Unlock{Customer: uint64(customer.ID)}}}
 	var codesLocked journal.Millis
+	var refusal error
 	if p.identify(r).Permission == api.PermissionSupport {
+		if customer.ByProvider {
+			refusal = passwordAtProvider(customer.ID)
+		}
 		name, cmd.Body = "unlock-password", &command.Command_UnlockPassword{UnlockPassword: &command.UnlockPassword{Customer: uint64(customer.ID)}}
 		effect = sentences{phrase.New("effect.unlock-password", "customer", customer.ID)}
 		access, _, _ := p.Bank.Access(customer.ID) // only for advice
@@ -159,7 +163,7 @@ func (p *port) unlock(w http.ResponseWriter, r *http.Request) {
 	}
 	p.perform(w, r, action{
 		name: name, reason: reason, attributes: []any{"customer", customer.ID}, concurrent: true, idempotent: true,
-		preview:  says(),
+		preview:  func(*Members) (sentences, error) { return nil, refusal },
 		command:  cmd,
 		refusals: customerRefusals,
 		response: func(dry bool) any {

@@ -33,7 +33,8 @@ func (p *port) recoverCustomer(w http.ResponseWriter, r *http.Request) {
 		p.decidePhone(w, r, c, &customer, &in)
 		return
 	}
-	secrets := &Recovery{ValidMinutes: resetCodeMinutes, Page: p.ResetPage}
+	c.ByProvider = customer.ByProvider
+	secrets := new(Recovery)
 	p.perform(w, r, action{
 		name: journal.VerbRecover, reason: in.Reason, attributes: []any{"customer", customer.ID},
 		selfAudited: true, concurrent: true, idempotent: true, approval: true,
@@ -46,7 +47,10 @@ func (p *port) recoverCustomer(w http.ResponseWriter, r *http.Request) {
 		command:  &journal.Command{Body: &command.Command_RecoverCustomer{RecoverCustomer: c}},
 		refusals: refusals{journal.NotFound: errNoCustomer, journal.KeyConflict: errOtherPerson},
 		completed: func(done *Change) {
-			if done.Recovery = secrets; !done.Waits {
+			if secrets.Code != "" || secrets.TOTP != "" {
+				done.Recovery = secrets
+			}
+			if !done.Waits {
 				p.tellPhone(&customer, journal.Credentials(c.Replaces), true)
 			}
 		},
@@ -63,15 +67,22 @@ func (p *port) prepareRecovery(c *command.RecoverCustomer, secrets *Recovery, cu
 	if c.KeepMandates, err = p.keptMandates(customer.ID, in.KeepMandates); err != nil {
 		return err
 	}
+	unblocks := in.Unblock || in.Block != nil
+	if unblocks && c.ByProvider {
+		return api.Refuse("problem.recover-provider-unblock", "number", customer.ID)
+	}
 	access, _, err := p.Bank.Access(customer.ID)
 	var block journal.Block
-	if unblocks := in.Unblock || in.Block != nil; err == nil && unblocks {
+	if err == nil && unblocks {
 		block, err = p.Bank.Block(customer.ID)
 	}
 	if err != nil {
 		return readFailed(err)
 	}
 	c.SessionEpoch = uint64(access.Epoch)
+	if c.ByProvider {
+		return nil
+	}
 	if err := p.blocksOf(customer.ID, block).endWith(c, in.Block); err != nil {
 		return err
 	}
@@ -158,6 +169,9 @@ func (p *port) previewRecovery(c *command.RecoverCustomer, customer *journal.Cus
 		return nil, readFailed(err)
 	}
 	effect := sentences{phrase.New("effect.recover", "customer", customer.ID, "username", customer.Username)}
+	if c.ByProvider {
+		effect = sentences{phrase.New("effect.recover-provider", "customer", customer.ID, "username", customer.Username)}
+	}
 	for _, k := range customer.Passkeys {
 		if list {
 			effect = append(effect, phrase.New("effect.passkey-removed", "name", k.Name, "time", timeOf(k.Added)))
@@ -172,6 +186,10 @@ func (p *port) previewRecovery(c *command.RecoverCustomer, customer *journal.Cus
 	}
 	effect = append(append(effect, phrase.New("effect.recover-later")), p.previewFactors(c, customer)...)
 	blocks := p.blocksOf(customer.ID, block)
+	if c.ByProvider {
+		effect = append(effect, blocks.staying(nil)...)
+		return append(effect, phrase.Warning(phrase.New("effect.recover-provider-blocked", "number", customer.ID))), nil
+	}
 	ended := blocks.EndedBy(c)
 	if ended != nil {
 		effect = append(effect, blocks.text(ended), phrase.New("effect.recover-unblock"))

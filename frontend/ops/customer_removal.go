@@ -49,6 +49,9 @@ func (p *port) previewRemoval(customer *journal.Customer) (sentences, error) {
 	for _, m := range mandates.Mandates {
 		effect = append(effect, mandateRevoked(&m))
 	}
+	if customer.ByProvider {
+		effect = append(effect, phrase.Warning(phrase.New("effect.provider-names-id", "customer", customer.ID)))
+	}
 	archive := phrase.New("effect.remove-no-archive")
 	if p.ArchiveKeep > 0 {
 		archive = phrase.New("effect.remove-archive", "hours", int(math.Ceil(p.ArchiveKeep.Hours())))
@@ -89,7 +92,11 @@ func (p *port) readmit(w http.ResponseWriter, r *http.Request) {
 			case !removed || !strings.HasPrefix(r.PathValue("name"), ByID):
 				return nil, notRemoved
 			}
-			return sentences{phrase.New("effect.readmit", "customer", id)}, nil
+			effect := sentences{phrase.New("effect.readmit", "customer", id)}
+			if p.HasIdentityProvider { // the erased record does not tell where the customer signed in
+				effect = append(effect, phrase.Warning(phrase.New("effect.provider-names-id", "customer", id)))
+			}
+			return effect, nil
 		},
 		command:  &journal.Command{Body: &command.Command_ReadmitCustomer{ReadmitCustomer: c}},
 		refusals: refusals{journal.NotFound: notRemoved},

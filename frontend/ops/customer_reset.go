@@ -23,7 +23,7 @@ func (p *port) issueResetCode(w http.ResponseWriter, r *http.Request) {
 	}
 	id := customer.ID
 	c := &command.IssueResetCode{Customer: uint64(id), Reason: reason, Operator: caller(r)}
-	secrets := &Recovery{ValidMinutes: resetCodeMinutes, Page: p.ResetPage}
+	secrets := new(Recovery)
 	refused := refusals{
 		journal.NotFound:      errNoCustomer,
 		journal.KeyConflict:   errNoCustomer,
@@ -36,6 +36,9 @@ func (p *port) issueResetCode(w http.ResponseWriter, r *http.Request) {
 	p.perform(w, r, action{
 		name: journal.VerbResetCode, reason: reason, attributes: []any{"customer", id}, selfAudited: true, concurrent: true, idempotent: true,
 		preview: func(*Members) (sentences, error) {
+			if customer.ByProvider {
+				return nil, passwordAtProvider(id)
+			}
 			var refusal error
 			_ = p.view(func(m *journal.Machine) { refusal = refused[m.ResetCodeVerdict(id)] }) // the command checks it too
 			if refusal != nil {
@@ -55,11 +58,18 @@ func (p *port) issueResetCode(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
+// passwordAtProvider refuses to help with the password of a customer who has none in netbank.
+func passwordAtProvider(id journal.CustomerID) error {
+	return api.Refuse("problem.password-at-provider", "number", id)
+}
+
 // newResetCode puts a code into secrets, and returns its digest.
 func (p *port) newResetCode(id journal.CustomerID, secrets *Recovery) (digest []byte, err error) {
 	if p.ResetCode == nil {
 		return nil, api.Refuse("problem.no-recovery")
 	}
+	secrets.ValidMinutes = resetCodeMinutes
+	secrets.Page = p.ResetPage
 	if secrets.Code, digest, err = p.ResetCode(id); err != nil {
 		return nil, unavailable(err, phrase.New("remedy.repeat"))
 	}

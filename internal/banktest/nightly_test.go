@@ -14,16 +14,18 @@ type nightlyBank struct {
 }
 
 func runNightly(t *testing.T, test func(nightlyBank)) {
-	Run(t, func(bank *Bank) {
-		b := nightlyBank{bank, bank.T.TempDir()}
-		b.Import("customers", customerLine(101)+customerLine(102)+customerLine(103)+customerLine(104))
-		b.Import("partners", partnerLine("a", ""))
-		for _, name := range []string{"ann", "bob"} {
-			b.does("operators add " + name + " --role operator --out " + filepath.Join(b.tokens, name))
-		}
-		b.does("approvals on --imports")
-		test(b)
-	})
+	Run(t, func(bank *Bank) { test(beginNightly(bank)) })
+}
+
+func beginNightly(bank *Bank) nightlyBank {
+	b := nightlyBank{bank, bank.T.TempDir()}
+	b.Import("customers", customerLine(101)+customerLine(102)+customerLine(103)+customerLine(104))
+	b.Import("partners", partnerLine("a", ""))
+	for _, name := range []string{"ann", "bob"} {
+		b.does("operators add " + name + " --role operator --out " + filepath.Join(b.tokens, name))
+	}
+	b.does("approvals on --imports")
+	return b
 }
 
 func (b nightlyBank) by(name string, code int, command string, words ...string) string {

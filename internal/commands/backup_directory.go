@@ -20,7 +20,7 @@ import (
 // replayFlags are those of the commands that replay a log.
 type replayFlags struct {
 	Until   string                   `help:"Leave out what happened after this time, such as 2026-11-11T14:30:00+08:00; without an offset, in this machine's time zone (TZ)." group:"Replaying a log:" placeholder:"TIME"`
-	Undo    []journal.ProtectionKind `help:"With --until: do not keep later protections of these kinds, because they were the mistake: ${enum}." enum:"block,freeze,password,recovery,removal,passkey,account,new-customer,daily-limit,lock,certificate,bank-revocation,customer-revocation,partner-revocation,operator,approvals,bank-limits" group:"Replaying a log:" placeholder:"KIND"`
+	Undo    []journal.ProtectionKind `help:"With --until: do not keep later protections of these kinds, because they were the mistake: ${enum}." enum:"block,freeze,password,recovery,move,removal,passkey,account,new-customer,daily-limit,lock,certificate,bank-revocation,customer-revocation,partner-revocation,operator,approvals,bank-limits" group:"Replaying a log:" placeholder:"KIND"`
 	TempDir string                   `help:"Directory for temporary files. Default: the one that contains the result." group:"Replaying a log:" type:"path" placeholder:"DIR"`
 }
 

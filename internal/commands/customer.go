@@ -70,11 +70,17 @@ var lockText = map[string]string{
 	"code":                  "confirming with codes or passkeys",
 }
 
+// signInText says in words where a customer signs in.
+var signInText = map[string]string{"password": "with a password", "provider": "at the identity provider"}
+
 // Run shows the customer's state.
 func (c *customerShow) Run(t *terminal) error {
 	var v ops.CustomerState
 	return c.read(t, c.JSON, c.path(""), &v, func() {
 		t.say("%-9s %d", "customer", v.Customer)
+		if where, known := signInText[v.SignIn]; known { // earlier nodes do not say
+			t.say("%-9s %s", "signs in", where)
+		}
 		for _, b := range v.EachBlock() {
 			t.say("%-9s since %s by %s: %s%s", "blocked", local(b.Since), b.Operator, b.Reason, numbered("block", b.Number))
 		}

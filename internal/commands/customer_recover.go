@@ -64,7 +64,10 @@ func (*customerRecover) Help() string {
 Shows, and after confirmation ends, the customer's session, password, known devices, passkeys and mandates, also those that are added in between.
 It prints a one-time code with which the customer sets a new password. Whoever gets the code gets the account, so verify the identity first.
 No nightly file brings back what this command replaces. Where approval is on, nothing happens until a second operator approves; block the
-customer meanwhile.`
+customer meanwhile.
+
+A customer of the identity provider gets no code, and is left blocked. Reset the password and end the sessions at the provider, and then run
+"netbank customers unblock".`
 }
 
 // Run recovers the customer.
@@ -107,8 +110,10 @@ func (c *changeCommand) issueCode(t *terminal, path string, request ops.RecoverR
 		return err
 	}
 	t.say("\nGive this to the customer only. It is not shown again.")
-	t.say("%-13s %s, valid once, for %d minutes from %s", "code", secrets.Code, secrets.ValidMinutes, validFrom)
-	t.say("%-13s %s", "enter it at", secrets.Page)
+	if secrets.Code != "" {
+		t.say("%-13s %s, valid once, for %d minutes from %s", "code", secrets.Code, secrets.ValidMinutes, validFrom)
+		t.say("%-13s %s", "enter it at", secrets.Page)
+	}
 	if secrets.TOTP != "" {
 		t.say("%-13s %s", "authenticator", secrets.TOTP)
 	}

@@ -50,6 +50,7 @@ An unchanged line writes nothing, so an import that was interrupted can simply b
 Each line that widens access is named, and after "netbank approvals on --imports" it waits for a second operator; what it takes away applies
 at once. --strict rejects a line that widens access by a missing field, such as tier. No file brings a revoked credential back. A customer's line
 that changes the name or the user name and keeps none of the accounts needs "samePerson":true or "samePerson":false.
+"signIn":"provider" moves a customer to the identity provider and erases the password; "signIn":"password" with a password moves back.
 
 Before you approve a request, run the bank's own export with --dry-run. It says whether that file has all the values that the request asks for.
 

@@ -168,7 +168,7 @@ type RecoverRequest struct {
 
 // Recovery is what the customer needs after a recovery. The bank shows it once.
 type Recovery struct {
-	Code         string `json:"code"`           // sets a new password, once
+	Code         string `json:"code"`           // sets a new password, once; empty for a customer of the identity provider
 	ValidMinutes int    `json:"validMinutes"`   // from the recovery, which may wait for approval
 	Page         string `json:"page,omitempty"` // where to enter it
 	TOTP         string `json:"totp,omitempty"` // the new authenticator's seed, in base32

@@ -43,9 +43,15 @@ func planRecover(in *actionInput) (*actionPlan, *api.Problem) {
 		request.Block = new(uint64(in.number("end-block")))
 		command = append(command, "--block", in.Get("end-block"))
 	}
+	change := beforeAfter{localize("recover.password"), localize("recover.password.before"), localize("recover.password.after")}
+	var customer api.CustomerState
+	_ = in.get("/api/v1/customers/"+segment(name), &customer) // the dry run says what is wrong
+	if customer.SignIn == api.SignInProvider {
+		change = beforeAfter{localize("recover.password"), localize("recover.password.before"), localize("recover.password.provider")}
+	}
 	return &actionPlan{
 		path: "/api/v1/customers/" + segment(name) + "/recover", command: withArguments(command, name), subject: verbatim(name),
 		body:    func(reason string) any { request.Reason = reason; return request },
-		changes: []beforeAfter{{localize("recover.password"), localize("recover.password.before"), localize("recover.password.after")}},
+		changes: []beforeAfter{change},
 	}, nil
 }

@@ -96,7 +96,7 @@ func (s *splitLine) webhookSecret() string {
 }
 
 // personParts names command.ListedChange.parts.
-var personParts = [...]string{"accounts", "username", "name", "tier", "password", "authenticator", "phone"}
+var personParts = [...]string{"accounts", "username", "name", "tier", "password", "authenticator", "phone", "signIn"}
 
 // personChange describes a new person, who is approved as a whole: a part could give one person's account to another.
 func (s *splitLine) personChange() Change {
@@ -107,7 +107,12 @@ func (s *splitLine) personChange() Change {
 	}
 	slices.Sort(accounts)
 	password, totp, phone := s.credentials()
-	others := []string{put.Username, put.Name, fmt.Sprint(put.Tier), password, totp, phone}
+	var signIn []string // absent for a password, so that approvals outlast an upgrade
+	if put.SignIn == command.SignInWay_SIGN_IN_WAY_PROVIDER {
+		signIn = []string{api.SignInProvider}
+		password = "" // it is ignored
+	}
+	others := append([]string{put.Username, put.Name, fmt.Sprint(put.Tier), password, totp, phone}, signIn...)
 	c := s.change(newPerson, slices.Concat(accounts, others)...)
 	for i, part := range append([]string{fmt.Sprint(accounts)}, others...) {
 		digest := s.digest("part", personParts[i], part)
