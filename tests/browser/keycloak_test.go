@@ -45,7 +45,7 @@ func TestKeycloak(t *testing.T) {
 	t.Run("AUserCannotEditTheAttribute", k.triesToEditTheAttribute)
 
 	bank.start()
-	bank.awaitProvider(true)
+	bank.awaitProvider()
 	browser := startBrowser(t)
 	anna, ben := bank.Customers[7-1], bank.Customers[8-1]
 	t.Run("ACustomerPays_AndASecondPersonInTheSameBrowser", func(t *testing.T) {
@@ -199,5 +199,5 @@ func checksKeycloakSettings(t *testing.T, bank *providerBank, issuer string) {
 	writeFile(t, wrong, rand.Text())
 	f("--oidc-secret-file", wrong, "refuses netbank's client")
 	f("--customer-url", strings.Replace(bank.Customer.URL, "localhost", "127.0.0.1", 1), "register the return address")
-	f("--oidc-issuer", issuer+"/", "calls itself "+issuer+", but --oidc-issuer is "+issuer+"/")
+	f("--oidc-issuer", issuer+"/", fmt.Sprintf("calls itself %q, but --oidc-issuer is %q", issuer, issuer+"/"))
 }

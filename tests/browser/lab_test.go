@@ -34,9 +34,8 @@ import (
 type bankLab struct {
 	*demo.Demo
 	partner *http.Client
-	pages   http.RoundTripper // for the customers' pages; nil: the default
-	dir     string            // of its data
-	next    int               // customers that no test has signed in as begin here
+	dir     string // of its data
+	next    int    // customers that no test has signed in as begin here
 }
 
 func TestMain(m *testing.M) { os.Exit(programs.Test(m)) }

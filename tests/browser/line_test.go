@@ -52,7 +52,7 @@ func TestTheLineInABrowser(t *testing.T) {
 // closeLine has customers come in until new ones wait.
 func (l *bankLab) closeLine(t *testing.T) {
 	t.Helper()
-	client := &http.Client{Transport: l.pages, Timeout: stepLimit, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	client := &http.Client{Timeout: stepLimit, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	eventually(t, "the line closes", func() bool {
 		_, link := l.simplePay(t)
 		resp, err := client.PostForm(strings.Replace(link, "?", "/sign-in?", 1), url.Values{}) // who begins a flow counts, whatever he types

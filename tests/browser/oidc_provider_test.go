@@ -168,19 +168,39 @@ func (b *npmBank) walk(i *inspector) {
 	i.look("signed-out-provider")
 }
 
+// crowdsTheProvider sends customers to the provider until the line waits for it. It returns the payment with which v is in line.
+func (b *npmBank) crowdsTheProvider(v *visitor, more string) (id string) {
+	v.t.Helper()
+	client := b.pagesClient()
+	v.until("the line offers the password", func() bool {
+		for range 20 {
+			_, link := b.simplePay(v.t)
+			resp, err := client.Get(strings.Replace(link, "?", "/provider?", 1))
+			if err != nil {
+				v.t.Fatal(err)
+			}
+			resp.Body.Close()
+		}
+		var link string
+		id, link = b.simplePay(v.t)
+		v.open(strings.Replace(link, "?", "/wait?", 1) + more)
+		return evaluate[bool](v, `document.querySelector('main a[href*="way=password"]') !== null`)
+	})
+	return id
+}
+
 // waitsInLine reaches the sign-in page by the waiting page's poll, after which Chromium would block a redirect to the provider.
 func (b *npmBank) waitsInLine(t *testing.T) {
-	b.operate("policy", "set", "--core-capacity=1", "--reason=test", "--yes")
+	b.operate("policy", "set", "--provider-rate=1", "--reason=test", "--yes")
+	for _, language := range []string{"en", "zh-CN"} {
+		i := b.inspector(t, language)
+		b.crowdsTheProvider(i.visitor, stays)
+		i.look("line-provider")
+	}
 	v := b.visit(t, b.browser, "en")
-	var id, link string
-	v.until("the customer waits in line", func() bool {
-		b.closeLine(t)
-		id, link = b.simplePay(t)
-		v.open(link)
-		return strings.Contains(v.text(), "You are in line")
-	})
+	id := b.crowdsTheProvider(v, "")
 	evaluate[bool](v, `window.waited = true`)
-	b.operate("policy", "set", "--core-capacity=1000", "--reason=test", "--yes")
+	b.operate("policy", "set", "--provider-rate=0", "--reason=test", "--yes")
 	v.sees("#provider")
 	if !evaluate[bool](v, `window.waited === true`) {
 		t.Error("the browser has loaded the sign-in page itself, so this test says nothing about the poll")

@@ -60,7 +60,6 @@ func initBank(t *testing.T) *providerBank {
 		},
 	}
 	b.partner = partnerClient(t, b.Demo)
-	b.pages = b.partner.Transport // the same authority has signed both certificates
 	return b
 }
 
@@ -184,20 +183,25 @@ func (b *providerBank) visit(t *testing.T, browser context.Context, language str
 	return v
 }
 
-// awaitProvider waits until the node sends customers to the provider, or until it does not.
-func (b *providerBank) awaitProvider(up bool) {
+// pagesClient returns a client of the pages that follows no redirect.
+func (b *providerBank) pagesClient() *http.Client {
+	return &http.Client{
+		Transport:     b.partner.Transport, // the same authority has signed both certificates
+		Timeout:       stepLimit,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+}
+
+// awaitProvider waits until the node sends customers to the provider.
+func (b *providerBank) awaitProvider() {
 	b.t.Helper()
-	client := &http.Client{Transport: b.pages, Timeout: stepLimit, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	eventually(b.t, fmt.Sprint("the provider is up: ", up), func() bool {
-		resp, err := client.Get(b.Customer.URL + "/provider?to=mandates")
+	eventually(b.t, "the provider is up", func() bool {
+		resp, err := b.pagesClient().Get(b.Customer.URL + "/provider?to=mandates")
 		if err != nil {
 			b.t.Fatal(err)
 		}
 		resp.Body.Close()
-		if up {
-			return resp.StatusCode == http.StatusSeeOther
-		}
-		return strings.Contains(resp.Header.Get("Netbank-Page"), "provider-down")
+		return resp.StatusCode == http.StatusSeeOther
 	})
 }
 
