@@ -229,7 +229,7 @@ func TestOutMeansOut_ARecoveryLeavesAProvidersCustomerBlockedWithoutACode(t *tes
 	ofPassword.Customer = 2
 	b.must(KeyConflict, ofPassword)
 
-	b.emits(recoveryAtProvider(), "credential.removed 1 passkey recovery", "operator.acted 1", "customer.blocked 1", "operator.acted 1")
+	b.emits(recoveryAtProvider(), "customer.recovered 1", "credential.removed 1 passkey recovery", "operator.acted 1", "customer.blocked 1", "operator.acted 1")
 	first, _ := b.m.CustomerByID(1)
 	if first.Recovered != b.now || len(first.PasswordSealed) > 0 || b.m.has(recoveryCodeKey(1)) || b.m.Block(1).Reason != recoveredReason {
 		t.Errorf("after the recovery: %+v, %+v", first, b.m.Block(1))

@@ -27,6 +27,9 @@ func (m *Machine) recoverCustomer(c *command.RecoverCustomer, out *Result) {
 	if !ok || m.awaitApproval(&act, out) {
 		return
 	}
+	if record.ByProvider { // others are told by the change of their password
+		m.emitNotice(&Event{Subject: "customer", Action: "recovered", Customer: id}, "")
+	}
 	m.replaceFactors(&record, c, replaces)
 	m.countOldHash(record.OldHash, false)
 	record.PasswordSealed, record.PasswordChanged, record.OldHash, record.RehashedFrom = c.PasswordSealed, 0, false, nil

@@ -171,6 +171,7 @@ func TestNotifier_HasATextForEachSecurityNotice(t *testing.T) {
 		f("credential", "changed", "password", "import", "has replaced your password")
 		f("credential", "changed", "authenticator", "recovery", "your authenticator")
 		f("customer", "reset-code-issued", "", "", "code")
+		f("customer", "recovered", "", "", "blocked your online payments")
 		f("limit", "set", "", "", "5.00")
 		f("limit", "removed", "", "", "in CNY")
 	})

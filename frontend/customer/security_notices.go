@@ -12,6 +12,8 @@ func securityText(e *journal.Event) string {
 	switch e.Subject + "." + e.Action {
 	case "customer.frozen":
 		return "text-frozen"
+	case "customer.recovered":
+		return "text-recovered-provider"
 	case "customer.reset-code-issued":
 		return "text-reset-issued"
 	case "credential.added":

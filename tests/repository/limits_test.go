@@ -27,6 +27,7 @@ var limitSources = map[string]string{
 	"wrong passwords in a row, or wrong second factors in a row":      "cluster/journal LockAfter",
 	"wrong sign-ins from one address":                                 "session AddressFailuresMax",
 	"a session without activity":                                      "session IdleLimit",
+	"a trip to the identity provider":                                 "cluster/journal ChallengeFor",
 	"a session in all":                                                "session AbsoluteLimit",
 	"length of a new password":                                        "session PasswordMin PasswordMax",
 	"validity of a code by message":                                   "cluster/journal CodeFor",
