@@ -112,7 +112,7 @@ func (b *Bank) AllowPasskeys() {
 }
 
 // UseProvider serves a simulated identity provider, and has all customers but b.Customer(1) and Dev.KeepPasswords after it sign in
-// there. The policy states its capacity, in sign-ins a second; 0: no limit. Call it after AllowPasskeys, and before Open.
+// there. The policy states its capacity, in sign-ins a second; 0: no limit. Call it after other changes to Dev, and before Open.
 func (b *Bank) UseProvider(capacity int) {
 	b.T.Helper()
 	b.Dev.SignIn = lab.SignInProvider
