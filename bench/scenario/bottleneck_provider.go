@@ -17,6 +17,8 @@ const (
 	providerMultiple = 4
 	providerSeconds  = 195
 	providerHalves   = 75 * time.Second // into the rush
+	// providerGrace is enough for those who have sent a code. Those who wait at a jammed provider would use any longer one.
+	providerGrace = 10 * time.Second
 )
 
 // providerSpan is a part of the rush whose figures count.
@@ -60,7 +62,7 @@ func (r *bottleneckRun) runProvider(ctx context.Context) error {
 	r.Multiples = []float64{providerMultiple}
 	r.CoreSpeed = r.core.speed
 	r.lead = r.shortened(r.lead)
-	r.Plan(2 * (r.lead + r.measure() + overloadGrace))
+	r.Plan(2 * (r.lead + r.measure() + providerGrace))
 	r.leftOut("Customers who give up waiting in the line, or at the provider's form.", "Network delays and losses.")
 	if r.Seconds < r.seconds {
 		r.note("All times are shortened, but the bank's are not. Only a run of %d s shows how it follows the provider.", providerSeconds)
@@ -113,6 +115,7 @@ func (r *bottleneckRun) rushAtProvider(ctx context.Context, audited string) (*pr
 		}
 	}
 	job := r.job()
+	job.Grace = providerGrace
 	job.Customers = people.Range{From: 2, To: r.Customers} // the second has a password
 	var err error
 	if arm.phase, arm.outcome, err = r.offer(ctx, job); err != nil {
