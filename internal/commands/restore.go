@@ -148,8 +148,8 @@ func (r *restore) Run(t *terminal) error {
 		if r.source != nil && r.source.Protections != nil && r.heldSince == 0 && len(r.source.Protections.Unread) == 0 {
 			since = r.source.Protections.ReadTo
 		}
-		t.say("  2. repeat the blocks, locks and revocations made since %s, such as `netbank mandates revoke ID --reason restored`",
-			clock(since))
+		t.say("  2. repeat the blocks, locks, revocations and any moves to an identity provider made since %s, "+
+			"such as `netbank mandates revoke ID --reason restored`", clock(since))
 		t.say("  3. run `netbank hold show`: it says which of the core's files to reconcile, and what else keeps the hold")
 		t.say("this node stops the old bank for good, unless it sees in the archive that the bank has run since now; for a test, restore with --drill instead")
 	})
@@ -333,7 +333,7 @@ func (r *restore) describe(out io.Writer, done *replica.Restored) {
 			done.RangeBefore, done.Range)
 	}
 	fmt.Fprintln(out, "all sessions end; start the node with --hold-payments, as netbank init sets it, or an order that a partner repeats can be paid twice")
-	lost := "revocations, blocks, locks and new passwords"
+	lost := "revocations, blocks, locks, new passwords and moves to an identity provider"
 	if r.source != nil && r.source.Protections != nil {
 		lost = "imports and settings, apart from what is listed as kept"
 	}
