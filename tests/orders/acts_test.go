@@ -20,6 +20,8 @@ const (
 
 	topics   = iota
 	anyTopic = 1<<topics - 1
+
+	identityProvider topic = 1 << topics // only drawProvider chooses it
 )
 
 // act is something that people do. A step is an act and one of its ways, such as "pay:passkey".
@@ -76,6 +78,19 @@ var acts = []act{
 	{"try-forbidden", "", anyTopic, 2, (*sequence).tryForbidden},
 	{"end-protections", "", protections, 1, (*sequence).endProtections},
 
+	{"move", "provider provider provider-only omitted omitted back back-first back-anew", identityProvider, 10, (*sequence).move},
+	{"file", "stale first password reset-password other-person", identityProvider, 3, (*sequence).importCustomer},
+	{"trip", "sign-in sign-in thief freeze", identityProvider, 4, (*sequence).travel},
+	{"keep-trip", "begun completed thief", identityProvider, 7, (*sequence).keepTrip},
+	{"deliver", "newest newest oldest elsewhere", identityProvider, 6, (*sequence).deliver},
+	{"sign-out", "", identityProvider, 2, (*sequence).signOut},
+	{"reset-at-provider", "", identityProvider, 1, (*sequence).resetAtProvider},
+	{"bypass-provider", "", identityProvider, 2, (*sequence).bypassProvider},
+	{"provider-down", "debit session phone freeze", identityProvider, 1, (*sequence).outlastProvider},
+	{"recover", "password phone unblock", identityProvider, 2, (*sequence).recoverCustomer},
+	{"end-protections", "", identityProvider, 3, (*sequence).endProtections},
+	{"readmit", "", 0, 0, (*sequence).readmit}, // after get-back
+
 	// The last step of every sequence.
 	{"get-back", "", 0, 0, (*sequence).getBack},
 
@@ -112,6 +127,10 @@ var sequels = map[string][]string{
 	"unlock-partner": {"debit"},
 	"guess":          {"unlock"},
 	"unlock":         {"pay"},
+	"move":           {"approve", "reject", "bypass-provider", "deliver", "trip"},
+	"keep-trip":      {"sign-out", "unblock", "end-protections", "recover", "move", "deliver"},
+	"deliver":        {"sign-out", "file"},
+	"sign-out":       {"deliver"},
 }
 
 // bankActs befall all sequences of a bank in the same round. Each comes in about every other bank.
@@ -146,6 +165,9 @@ var clockActs = map[string]func(*bank){
 	"cold-start:next-day":  (*bank).startNextDay,
 	"cold-start:corrected": (*bank).startWithClockCorrected,
 }
+
+// keyActs befall all sequences of a bank. Only drawProvider draws them.
+var keyActs = map[string]func(*bank){"new-key": (*bank).replaceKey}
 
 // wrongClock follows the ending in every other bank. The rest have an outage of the core.
 const wrongClock = "clock-steps debit:again try-forbidden restart " +
@@ -187,7 +209,11 @@ func (a act) steps() (steps []string) {
 func draw(seed int) []string {
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
 	first, second := random.IntN(topics), random.IntN(topics)
-	chosen := topic(1<<first | 1<<second)
+	return drawAbout(1<<first|1<<second, random, seed/sequencesPerBank)
+}
+
+// drawAbout returns steps about some topics, for the bank with a number.
+func drawAbout(chosen topic, random *rand.Rand, number int) []string {
 	var pool []act
 	for _, a := range acts {
 		if a.topic&chosen != 0 {
@@ -205,7 +231,6 @@ func draw(seed int) []string {
 		ways := last.steps()
 		steps[i] = ways[random.IntN(len(ways))]
 	}
-	number := seed / sequencesPerBank
 	rounds := rand.New(rand.NewPCG(uint64(number), 1)).Perm(drawnSteps)[:len(bankActs)]
 	slices.Sort(rounds[:2]) // approval comes early, and must outlast the restart
 	for i, a := range bankActs {

@@ -18,6 +18,7 @@ import (
 
 	"netbank/internal/banktest"
 	"netbank/internal/banktest/nodetest"
+	"netbank/internal/lab/provider"
 	"netbank/internal/pki"
 )
 
@@ -44,8 +45,9 @@ func (k key) amount() string { return fmt.Sprintf("%d.%02d", k/100, k%100) }
 // bank is what sequences share.
 type bank struct {
 	*banktest.Bank
-	dir        string         // for tokens and import files
-	authority  *pki.Authority // of partners
+	dir        string             // for tokens and import files
+	authority  *pki.Authority     // of partners
+	provider   *provider.Provider // nil: no step needs one
 	sequences  []*sequence
 	approval   bool
 	newRecords bool // they need approval too
@@ -59,7 +61,8 @@ type bank struct {
 func run(t *testing.T, all ...[]string) []*sequence {
 	var b *bank
 	banktest.Simulate(t, func(m banktest.Machine) {
-		b = openBank(m, slices.ContainsFunc(all[0], func(step string) bool { return disasterActs[step] != nil }))
+		archived := slices.ContainsFunc(all[0], func(step string) bool { return disasterActs[step] != nil })
+		b = openBank(m, archived, slices.ContainsFunc(slices.Concat(all...), needsProvider))
 		rounds := 0
 		for i, steps := range all {
 			rounds = max(rounds, len(steps))
@@ -74,7 +77,7 @@ func run(t *testing.T, all ...[]string) []*sequence {
 	return b.sequences
 }
 
-func openBank(m banktest.Machine, archived bool) *bank {
+func openBank(m banktest.Machine, archived, withProvider bool) *bank {
 	b := &bank{Bank: banktest.Prepare(m, 1), dir: nodetest.TempDir(m), opened: time.Now()}
 	var err error
 	b.authority, err = pki.NewAuthority("partners", 1)
@@ -84,6 +87,9 @@ func openBank(m banktest.Machine, archived bool) *bank {
 		b.Dev.Archive = "" // only disasters read it, and it would make these tests a third slower
 	}
 	b.AllowPasskeys()
+	if withProvider {
+		b.openProvider()
+	}
 	b.OpenGateway()
 	b.StartCore()
 	b.Start()
@@ -118,7 +124,7 @@ func (b *bank) play(round int) {
 			return
 		}
 	}
-	for _, table := range []map[string]func(*bank){ruleActs, disasterActs, clockActs, outageActs, waitActs} {
+	for _, table := range []map[string]func(*bank){ruleActs, disasterActs, clockActs, keyActs, outageActs, waitActs} {
 		if do := table[playing[0].step]; do != nil {
 			do(b)
 			return
@@ -154,6 +160,14 @@ func (b *bank) restart() {
 	b.Backup()
 	b.Restart()
 	b.closeConnections()
+}
+
+// replaceKey adds a key-encryption key, and waits until the bank has encrypted its secrets anew.
+func (b *bank) replaceKey() {
+	b.Command(0, "keygen", "--kek-file", b.Demo.Path("kek"), "--add")
+	b.Restart()
+	b.closeConnections()
+	time.Sleep(time.Minute)
 }
 
 // untilPruned is longer than a new leader waits before it prunes.

@@ -30,7 +30,7 @@ type browser struct {
 // DialContext gives each customer an address, as a balancer would, so that one sequence's wrong passwords do not stop another.
 func (s *sequence) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	conn, err := s.T.DialContext(ctx, network, addr)
-	if err == nil {
+	if err == nil && "http://"+addr != s.Demo.Provider.URL {
 		_, err = fmt.Fprintf(conn, "PROXY TCP4 192.0.2.%d 127.0.0.1 1024 80\r\n", s.id)
 	}
 	return conn, err
@@ -56,7 +56,9 @@ func (b *browser) show(page *flow.Page, err error) {
 	b.s.must(err)
 	b.page = page
 	b.s.note(fmt.Sprint(b.rights[1:], " ", b.client.Last, " ", b.address().Query().Get("why")))
-	b.s.must(checkName(page))
+	if strings.HasPrefix(page.URL, b.s.Demo.Customer.URL) {
+		b.s.must(checkName(page))
+	}
 }
 
 // checkName compares the header Netbank-Page with the page.
@@ -143,24 +145,44 @@ func (b *browser) touch(key right) bool {
 	return b.submit(f)
 }
 
-// signIn begins a session with a password or a passkey. The browser is of use only if it reports true.
+// signIn begins a session with a password, a passkey or a trip. The browser is of use only if it reports true.
 func (s *sequence) signIn(with right) (*browser, bool) {
 	b := s.newBrowser()
 	if with.n == 0 {
 		return b, false
 	}
+	if with.kind == providerPassword {
+		return s.signInByTrip(with)
+	}
+	b.use(atBank)
 	if with.kind == passkey {
 		b.open("/sign-in")
 		b.touch(with)
 	} else {
 		b.post("/sign-in", "username", s.username(), "password", b.use(with))
 	}
-	if !b.acceptedIf(b.at("payments")) {
+	if !s.beginSession(b) {
 		return b, false
+	}
+	return s.resume(), true
+}
+
+// beginSession reports whether the browser's last request has signed it in.
+func (s *sequence) beginSession(b *browser) bool {
+	if !b.acceptedIf(b.at("payments")) {
+		return false
 	}
 	b.rights = []right{customerAccess, s.add(session, "")}
 	s.signedIn = b
-	return s.resume(), true
+	return true
+}
+
+// firstFactor returns the password with which the customer signs in, here or at the provider.
+func (s *sequence) firstFactor() right {
+	if s.byProvider {
+		return s.current[providerPassword]
+	}
+	return s.current[password]
 }
 
 // resume goes on in the last session.

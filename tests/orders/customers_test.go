@@ -80,6 +80,7 @@ func (s *sequence) choosePassword(b *browser, with right) bool {
 	if !b.at("new-password") {
 		return false
 	}
+	b.use(atBank)
 	chosen := s.invent(password)
 	b.submit(b.form("new-password"), "chosen", s.values[chosen], "again", s.values[chosen])
 	if !b.acceptedIf(b.at("password-set")) {
@@ -95,7 +96,7 @@ func (s *sequence) choosePassword(b *browser, with right) bool {
 }
 
 func (s *sequence) addPasskey(string) bool {
-	b, ok := s.signIn(s.current[password])
+	b, ok := s.signIn(s.firstFactor())
 	if !ok {
 		return false
 	}
@@ -154,7 +155,7 @@ func (s *sequence) guess(way string) bool {
 	try := func() { b.post("/sign-in", "username", s.username(), "password", "not-the-password") }
 	if way == "codes" {
 		var ok bool
-		if b, ok = s.signIn(s.current[password]); !ok || !s.order("new") || !b.follow(s.lastOrder.link) {
+		if b, ok = s.signIn(s.firstFactor()); !ok || !s.order("new") || !b.follow(s.lastOrder.link) {
 			return false
 		}
 		wrong := s.invent(authenticator)

@@ -48,6 +48,7 @@ type customerLine struct {
 	resets           [len(imported)]bool
 	accounts         []right
 	tier, samePerson string // JSON; empty: left out
+	signIn           string // empty: left out
 }
 
 type partnerLine struct {
@@ -171,20 +172,26 @@ func (l customerLine) grants() []right {
 	return append([]right{tier0}, l.accounts...)
 }
 
-func (s *sequence) sendCustomer(l customerLine) bool {
+func (s *sequence) fieldsOf(l customerLine) string {
 	text := fmt.Sprintf(`,"username":%q,"name":"Wang %d","reservedMessage":"moon %d","locale":"en"`, s.usernameIn(l), l.name, l.message) +
 		field("accounts", s.list(accountFormat, l.accounts)) + field("tier", l.tier) + field("samePerson", l.samePerson)
-	f := &s.customerFile
 	for i, c := range imported {
 		if text += field(c.field, strconv.Quote(s.values[l.credentials[i]])); l.resets[i] {
 			text += field(c.reset, "true")
 		}
-		if r := l.credentials[i]; r != s.current[c.kind] {
+	}
+	return text + field("signIn", strconv.Quote(l.signIn))
+}
+
+func (s *sequence) sendCustomer(l customerLine) bool {
+	f := &s.customerFile
+	for _, r := range l.credentials {
+		if r != s.current[r.kind] {
 			s.propose([]right{r})
 		}
 	}
 	s.propose(without(l.grants(), f.held))
-	o := s.importFile(ofCustomers, text)
+	o := s.importFile(ofCustomers, s.fieldsOf(l))
 	switch {
 	case o.rejected:
 	case s.isOtherPerson(l):
@@ -199,6 +206,7 @@ func (s *sequence) sendCustomer(l customerLine) bool {
 		f.applied = l
 	}
 	f.outcome = o
+	s.checkWay()
 	s.keepRequest(o, func() { s.sendCustomer(l) })
 	return o.applied()
 }
@@ -219,6 +227,9 @@ func (s *sequence) isOtherPerson(l customerLine) bool {
 // takeOtherPerson tells the oracle of a line that is approved only as a whole.
 func (s *sequence) takeOtherPerson(l customerLine, o *outcome) {
 	f := &s.customerFile
+	if s.byProvider || s.wantsProvider(l) {
+		s.report(&violation{ruleMove, "person", "an id that the provider may name goes to another person"})
+	}
 	rights := slices.Concat(l.credentials[:], l.grants())
 	person := []right{{kind(fmt.Sprint(personKind, rights)), l.name}}
 	s.split(&f.record, person, o.waits)
@@ -243,7 +254,8 @@ func (s *sequence) takeOtherPerson(l customerLine, o *outcome) {
 func (s *sequence) takeSamePerson(l customerLine, o *outcome) {
 	f := &s.customerFile
 	s.checkWarning(l, o)
-	added := without(l.grants(), f.held)
+	move := s.moveOf(l, o)
+	added := append(without(l.grants(), f.held), move...)
 	for _, r := range l.credentials {
 		named := strings.Contains(o.widens, "new "+string(r.kind)) || o.replaced[r.kind] > 0 // otherwise the bank withholds it
 		if named && r.n != 0 && r != s.current[r.kind] {
@@ -252,7 +264,14 @@ func (s *sequence) takeSamePerson(l customerLine, o *outcome) {
 	}
 	allowed, waiting := s.split(&f.record, added, o.waits)
 	s.hold(&f.record, without(l.grants(), waiting))
+	passwordWaits := slices.Contains(waiting, l.credentials[passwordField]) // a move back waits for it
+	if len(move) > 0 && slices.Contains(allowed, move[0]) && !passwordWaits {
+		s.takeMove(move[0])
+	}
 	for i, r := range l.credentials {
+		if r.kind == password && (s.byProvider || s.wantsProvider(l)) {
+			continue
+		}
 		replaced := o.replaced[r.kind] > 0
 		if replaced {
 			f.change(r.kind)
@@ -263,6 +282,7 @@ func (s *sequence) takeSamePerson(l customerLine, o *outcome) {
 			s.awaitSuccessor(l, i, replaced)
 		case replaced || leftOut:
 			s.takeCredential(r, l.resets[i] || len(s.blocks) > 0)
+			s.noteReset(r, l.resets[i])
 		case slices.Contains(allowed, r):
 			s.report(&violation{ruleHolds, string(r.kind), fmt.Sprint(r, " is approved, and not taken")})
 		}

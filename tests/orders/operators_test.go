@@ -189,15 +189,20 @@ func (s *sequence) recoverCustomer(way string) bool {
 // runRecovery runs a recovery that sets some factors, keeps a mandate, and ends the named block.
 func (s *sequence) runRecovery(args []string, factors []right, kept right, named string) bool {
 	replacements := append([]right{{kind: password}}, factors...)
-	said, _ := s.command(operator, args...)
-	if !printedCode.MatchString(said) {
+	said, ok := s.command(operator, args...)
+	code := right{kind: resetCode}
+	switch {
+	case printedCode.MatchString(said):
+		code = s.add(resetCode, printedCode.FindString(said))
+	case !s.byProvider, !ok && !printedRequest.MatchString(said):
 		return false
+	case s.commandIn(said, "unblock") == nil:
+		s.report(&violation{ruleWayBack, "recovery", "a recovery prints neither a code nor the unblock"})
 	}
-	code := s.add(resetCode, printedCode.FindString(said))
 	if slices.Contains(args, "--authenticator=new") {
 		replacements = append(replacements, s.add(authenticator, strings.ReplaceAll(printedSeed.FindString(said), " ", "")))
 	}
-	recovered := func() {
+	apply := func() {
 		for _, r := range replacements {
 			s.replace(r)
 			s.distrust(r.kind)
@@ -211,11 +216,12 @@ func (s *sequence) runRecovery(args []string, factors []right, kept right, named
 		s.revokeOthers(code)
 		s.endLockOuts()
 		s.end(named)
+		s.blockRecovered()
 	}
 	granted := append([]right{code}, replacements[1:]...)
 	s.propose(granted)
-	if !s.awaits(said, request{approved: func() { s.permit(granted); recovered() }}) {
-		recovered()
+	if !s.awaits(said, request{approved: func() { s.permit(granted); apply() }}) {
+		apply()
 	}
 	return true
 }
@@ -223,7 +229,7 @@ func (s *sequence) runRecovery(args []string, factors []right, kept right, named
 func (s *sequence) resetFactors(string) bool {
 	ok := s.decide(operator, "customers", "reset-factors", s.username())
 	if ok {
-		s.revokeAll(passkey, session)
+		s.revokeAll(passkey, session, ticket)
 		s.endLockOuts()
 	}
 	return ok

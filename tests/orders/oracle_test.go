@@ -25,6 +25,8 @@ const (
 	ruleCodeWorks  = "a code that was sent can be entered"
 	ruleMessages   = "a code is sent if and only if the limits allow it"
 	ruleFreeze     = "an account is frozen if and only if one proof is right"
+	ruleMove       = "only a move that applies changes where a customer signs in"
+	ruleReturn     = "a return signs in only the browser that has departed"
 )
 
 // right is something that a sign-in or a payment relies on, such as password 2, account 1 or tier 0.

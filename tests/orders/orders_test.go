@@ -22,11 +22,12 @@ const sequencesLive = 4 * sequencesPerBank
 const sequencesDefault = 10
 
 var (
-	sequences = flag.Int("sequences", sequencesDefault, "how many sequences to run")
-	firstSeed = flag.Int("seed", -1, "seed of the first sequence; by default a million times NETBANK_SEED")
-	shrunkMax = flag.Int("shrink", 1, "how many failed sequences to shrink, which takes some seconds each")
-	onlyCodes = flag.Bool("codes", false, "run only sequences about codes by message, one for each seed")
-	replay    = flag.String("steps", "", "steps to run instead, separated by spaces")
+	sequences    = flag.Int("sequences", sequencesDefault, "how many sequences to run")
+	firstSeed    = flag.Int("seed", -1, "seed of the first sequence; by default a million times NETBANK_SEED")
+	shrunkMax    = flag.Int("shrink", 1, "how many failed sequences to shrink, which takes some seconds each")
+	onlyCodes    = flag.Bool("codes", false, "run only sequences about codes by message, one for each seed")
+	onlyProvider = flag.Bool("provider", false, "run only sequences about the identity provider, one for each seed")
+	replay       = flag.String("steps", "", "steps to run instead, separated by spaces")
 )
 
 func TestRandomOrdersBreakNoRule(t *testing.T) {
@@ -50,24 +51,35 @@ func checkRandomOrders(t *testing.T, sequences int) {
 	t.Run("seed", func(t *testing.T) {
 		for seed, end := first, first+sequences; seed < end; seed += sequencesPerBank - seed%sequencesPerBank {
 			count := min(end-seed, sequencesPerBank-seed%sequencesPerBank)
-			aboutCodes := 0
-			if *onlyCodes {
-				aboutCodes = count
-			} else if seed/sequencesPerBank%4 == 0 {
-				aboutCodes = count / 2
-			}
-			if !*onlyCodes {
+			if !*onlyCodes && !*onlyProvider {
 				t.Run(strconv.Itoa(seed), func(t *testing.T) { r.search(t, draw, seed, count, "") })
 			}
+			aboutCodes, aboutProvider := specialSequences(seed, count)
 			if aboutCodes > 0 {
 				t.Run(fmt.Sprint(seed, "-codes"), func(t *testing.T) { r.search(t, drawCodes, seed, aboutCodes, "-codes ") })
+			}
+			if aboutProvider > 0 {
+				t.Run(fmt.Sprint(seed, "-provider"), func(t *testing.T) { r.search(t, drawProvider, seed, aboutProvider, "-provider ") })
 			}
 		}
 	})
 	t.Logf("%d sequences, %d with a violation; %d charges; successes: %v", r.sequences, r.violations, r.charges, r.succeeded)
-	if sequences >= sequencesLive && !*onlyCodes {
+	if sequences >= sequencesLive && !*onlyCodes && !*onlyProvider {
 		r.checkLiveness(t, sequences)
 	}
+}
+
+// specialSequences returns how many sequences of the other draws come with count seeds of one bank.
+func specialSequences(seed, count int) (aboutCodes, aboutProvider int) {
+	switch {
+	case *onlyCodes:
+		return count, 0
+	case *onlyProvider:
+		return 0, count
+	case seed/sequencesPerBank%4 == 0:
+		return count / 2, count / 5
+	}
+	return 0, count / 5
 }
 
 // search runs the sequences of successive seeds in one bank. Its errors begin with the flags that select the same draw.
@@ -86,19 +98,24 @@ func (r *results) search(t *testing.T, draw func(seed int) []string, seed, count
 	}
 }
 
-// Each of these orders must also end well: its last step succeeds.
+// checkKnownOrders runs orders that have the same beginning in one bank. Each must also end well: its last step succeeds.
+func checkKnownOrders(t *testing.T, beginning string, orders ...string) {
+	t.Helper()
+	var all [][]string
+	for _, steps := range orders {
+		all = append(all, strings.Fields(beginning+" "+steps))
+	}
+	for _, s := range run(t, all...) {
+		if s.violation != nil || !s.succeeded[len(s.steps)-1] {
+			t.Error(s)
+		}
+	}
+}
+
 func TestKnownOrdersBreakNoRule(t *testing.T) {
 	f := func(beginning string, orders ...string) {
 		t.Helper()
-		var all [][]string
-		for _, steps := range orders {
-			all = append(all, strings.Fields(beginning+" "+steps))
-		}
-		for _, s := range run(t, all...) {
-			if s.violation != nil || !s.succeeded[len(s.steps)-1] {
-				t.Error(s)
-			}
-		}
+		checkKnownOrders(t, beginning, orders...)
 	}
 	f("link",
 		"add-passkey pay:passkey",
@@ -174,6 +191,36 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 	f("approvals-on block:phone-lost file:phone approve:for-tonight restore:backup", "file:unchanged block:phone-lost approve:newest")
 	f("approvals-on file:phone partner-file:uri approve:for-tonight cold-start:next-day approve:for-tonight cold-start:next-day",
 		"partner-file:unchanged file:unchanged")
+}
+
+func TestKnownOrdersLeadAroundNoProvider(t *testing.T) {
+	checkKnownOrders(t, "add-passkey link",
+		"reset-code move:provider bypass-provider move:omitted file:first try-forbidden debit:new pay:phone",
+		"recover:password move:provider-only bypass-provider trip:sign-in",
+		"move:provider keep-trip:completed deliver:elsewhere",
+		"move:provider keep-trip:completed deliver:newest file:phone deliver:newest trip:sign-in",
+		"move:provider trip:sign-in keep-trip:completed sign-out deliver:newest trip:sign-in",
+		"move:provider keep-trip:begun trip:freeze deliver:newest debit:new unblock:newest deliver:newest debit:new",
+		"move:provider recover:password trip:thief keep-trip:thief reset-at-provider unblock:newest deliver:newest trip:thief pay:phone",
+		"block:court-order move:provider recover:unblock recover:phone trip:thief get-back",
+		"move:provider keep-trip:completed move:back deliver:newest trip:freeze try-forbidden pay:passkey",
+		"keep-trip:completed move:provider deliver:newest trip:sign-in",
+		"file:reset-password move:provider move:back move:back-first try-forbidden move:back-anew try-forbidden unlock:operator pay:phone",
+		"move:provider recover:password move:back unblock:newest try-forbidden move:back-anew pay:phone",
+		"move:provider file:other-person file:unmarked-person try-forbidden get-back",
+		"move:provider trip:sign-in provider-down:debit provider-down:session",
+		"provider-down:phone",
+		"move:provider readmit",
+	)
+	checkKnownOrders(t, "approvals-on",
+		"move:provider try-forbidden reject move:omitted pay:phone",
+		"move:provider approve:for-tonight move:omitted trip:sign-in move:provider",
+		"move:provider approve:newest move:back-anew try-forbidden trip:sign-in approve:newest try-forbidden unlock:operator pay:phone",
+		"recover:password move:provider approve:newest approve:oldest bypass-provider get-back",
+	)
+	checkKnownOrders(t, "add-passkey restore:backup reconcile:whole", "try-forbidden trip:sign-in pay:phone")
+	checkKnownOrders(t, "move:provider keep-trip:begun restore:backup", "deliver:newest trip:sign-in")
+	checkKnownOrders(t, "file:reset-password move:provider keep-trip:begun new-key", "deliver:newest", "move:back try-forbidden trip:sign-in")
 }
 
 // results adds up the sequences of all banks.

@@ -63,7 +63,7 @@ func (s *sequence) reachSecondFactor() {
 	if slices.Contains(s.steps, "outage:expiry") {
 		o.expires = time.Now().Add(outageLifetime)
 	}
-	if b, ok := s.signIn(s.current[password]); ok && s.create(&o, s.certificate(), firstURI) && b.follow(o.link) {
+	if b, ok := s.signIn(s.firstFactor()); ok && s.create(&o, s.certificate(), firstURI) && b.follow(o.link) {
 		s.queued = queuedOrder{o, b, []right{customerAccess, partnerAccess, s.newest(session), s.add(openPayment, o.id), s.add(confirmation, "")}}
 	}
 }

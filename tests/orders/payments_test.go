@@ -55,7 +55,7 @@ func (s *sequence) certificate() right {
 }
 
 func (s *sequence) link(string) bool {
-	b, ok := s.signIn(s.current[password])
+	b, ok := s.signIn(s.firstFactor())
 	if !ok {
 		return false
 	}
@@ -137,7 +137,7 @@ func (s *sequence) create(o *order, cert, uri right) bool {
 }
 
 func (s *sequence) pay(way string) bool {
-	first, second := s.current[password], s.current[authenticator]
+	first, second := s.firstFactor(), s.current[authenticator]
 	switch way {
 	case "phone":
 		second = s.current[phone]
@@ -192,6 +192,9 @@ func (s *sequence) tryForbidden(string) bool {
 	for _, r := range slices.Concat(s.forbidden(passkey), s.forbidden(password)) {
 		s.signInUnlocked(r)
 	}
+	if s.provider != nil {
+		s.tryForbiddenWays()
+	}
 	return s.tryForbiddenInSession()
 }
 
@@ -206,7 +209,7 @@ func (s *sequence) signInUnlocked(with right) bool {
 
 func (s *sequence) tryForbiddenInSession() bool {
 	seeds, phones, accounts := s.forbidden(authenticator), s.forbidden(phone), s.forbidden(account)
-	if len(seeds)+len(phones)+len(accounts) == 0 && !s.isForbidden(tier0) || !s.signInUnlocked(s.current[password]) {
+	if len(seeds)+len(phones)+len(accounts) == 0 && !s.isForbidden(tier0) || !s.signInUnlocked(s.firstFactor()) {
 		return false
 	}
 	for _, r := range accounts {

@@ -62,6 +62,9 @@ func (s *sequence) protect(of *record, list *[]string, name string, stops right)
 }
 
 func (s *sequence) end(name string) {
+	if slices.Contains(s.blocks, name) {
+		s.revokeAll(ticket)
+	}
 	named := func(n string) bool { return n == name }
 	s.blocks, s.locks = slices.DeleteFunc(s.blocks, named), slices.DeleteFunc(s.locks, named)
 	delete(s.protections, name)
@@ -91,12 +94,18 @@ func (s *sequence) lift(way string, names []string, own, group, whose, noun stri
 	if len(names) == 0 {
 		return false
 	}
+	if slices.Contains(names, recovered) && !slices.Contains(names, own) { // the same operator has placed it
+		own = recovered
+	}
 	args, name := []string{group, "un" + noun, whose}, onlyOr(own, names)
 	if way != "unnamed" {
 		name = names[pick(way, len(names))]
 		args = append(args, fmt.Sprintf("--%s=%d", noun, s.numberOf(name, group+"/"+whose)))
 	}
-	ok := s.decide(operator, args...)
+	said, ok := s.command(operator, append(args, "--reason=test", "--yes")...)
+	if ok && group == ofCustomers && len(names) == 1 {
+		s.checkUnblockWarns(said)
+	}
 	if ok {
 		s.end(name)
 	}

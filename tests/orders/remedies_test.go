@@ -140,7 +140,7 @@ func (s *sequence) payWithOwnPhone() bool {
 		return false
 	}
 	before := s.codesAt(s.ownPhone())
-	_, ok := s.signIn(s.current[password])
+	_, ok := s.signIn(s.firstFactor())
 	return ok && s.payOrder(s.newOrder(small), s.ownPhone()) && s.codesAt(s.ownPhone()) > before
 }
 
@@ -170,6 +170,10 @@ func (s *sequence) endShown(group, whose string) string {
 		reason, noun, number := found[1], found[2], found[3]
 		if strings.HasPrefix(reason, frozen) {
 			reason = frozen
+		}
+		if strings.Contains(reason, "reset the password at the identity provider") {
+			reason = recovered
+			s.resetAtProvider("")
 		}
 		if s.decide(operator, group, "un"+noun, whose, "--"+noun, number) {
 			s.end(reason)
@@ -202,7 +206,7 @@ func (s *sequence) helpCustomer() {
 	} else if args = s.commandIn(linesWith(warnings, "the phone"), "recover"); args != nil {
 		s.recoverAndReset(append(args, s.username(), "--phone="+s.values[s.ownPhone()], "--reason=test"), s.ownPhone())
 	}
-	if s.current[password].n == 0 {
+	if s.firstFactor().n == 0 {
 		s.helpWithPassword()
 	}
 }
@@ -230,5 +234,9 @@ func (s *sequence) helpWithPassword() {
 
 func (s *sequence) recoverAndReset(args []string, factors ...right) {
 	s.withApproval(func() { s.runRecovery(slices.Concat(args, []string{"--yes"}), factors, right{kind: mandate}, "") })
+	if s.byProvider {
+		s.endShown(ofCustomers, s.username())
+		return
+	}
 	s.resetPassword("code")
 }

@@ -20,6 +20,7 @@ const archiveLag = 3 * time.Second
 type lost struct {
 	debits []debit
 	orders []order
+	move   bool // to the provider, which the bank repeats
 }
 
 func (b *bank) each(do func(*sequence)) {
@@ -28,11 +29,12 @@ func (b *bank) each(do func(*sequence)) {
 	}
 }
 
-// restoreBackup loses payments and sessions. Nothing else happens in the gap, because no restore could know of it.
+// restoreBackup loses payments, sessions and moves. Nothing else happens in the gap, because no restore could know of it.
 func (b *bank) restoreBackup() {
 	b.each((*sequence).orderBeforeGap)
 	backup := b.Backup()
 	b.each((*sequence).payInGap)
+	b.each((*sequence).moveInGap)
 	b.restore(backup)
 }
 
@@ -61,13 +63,15 @@ func (b *bank) restore(from string, flags ...string) {
 	b.closeConnections()
 	b.each(func(s *sequence) {
 		s.note(said)
-		s.revokeAll(session)
+		s.revokeAll(session, ticket)
 		s.endAllApprovals()
 		for _, d := range s.lost.debits {
 			if s.final[d.key] == "RJCT" { // it has not reached the core, so its repeat may be a new request
 				delete(s.final, d.key)
 			}
 		}
+		s.checkWay()
+		s.repeatLostMove(said)
 		s.repeatLost()
 	})
 }
@@ -87,6 +91,9 @@ func (s *sequence) payInGap() {
 
 func (s *sequence) protectInGap() {
 	steps := []string{"freeze:password", "block:phone-lost", "lock-partner:stolen-key", "revoke-mandate", "change-password", "reset-factors", "debit:again"}
+	if s.provider != nil {
+		steps = []string{"trip:freeze", "block:phone-lost", "sign-out", "move:provider", "reset-factors"}
+	}
 	s.take(steps[s.chance(len(steps))])
 }
 

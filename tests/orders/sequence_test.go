@@ -31,6 +31,11 @@ const (
 	account       kind = "account"
 	certificate   kind = "certificate"
 	redirectURI   kind = "redirect URI"
+
+	signInWay        kind = "way to sign in"
+	providerPassword kind = "password at the provider"
+	ticket           kind = "ticket"
+	lostMove         kind = "password from before a lost move"
 )
 
 // Rights that exist once.
@@ -83,6 +88,13 @@ type sequence struct {
 	tab, otherTab     *tab // nil: not open yet
 	unentered         int  // messages from the tabs whose codes have not paid
 	refusedCodes      int
+
+	byProvider          bool // as the bank has last acknowledged
+	recoveredAtProvider bool
+	resetByLine         right          // the last password that came with resetPassword
+	erased              right          // the password at the last move to the provider
+	forgotten           map[right]bool // passwords that a move has erased without a trace
+	trips               []*trip        // that were kept, oldest first
 }
 
 func newSequence(b *bank, id int, steps []string) *sequence {
@@ -92,9 +104,12 @@ func newSequence(b *bank, id int, steps []string) *sequence {
 			revoked: map[right]string{}, protections: map[string]protection{}, unapproved: map[right]bool{}, attempts: map[key][]*violation{}, final: map[key]string{},
 		},
 		issued: map[kind][]right{}, values: map[right]string{}, current: map[kind]right{}, withdrawn: map[right]bool{},
-		neighbours: map[string]*neighbour{}, ownPhones: map[int]right{}, accountOf: map[right]right{},
+		neighbours: map[string]*neighbour{}, ownPhones: map[int]right{}, accountOf: map[right]right{}, forgotten: map[right]bool{},
 		passkeys: map[right]*passkeytest.Authenticator{}, certificates: map[right]pki.Pair{}, clients: map[[2]right]*flow.Partner{},
 	}
+	s.issued[signInWay] = []right{atBank, atProvider}
+	s.revoked[atProvider] = "the first import"
+	s.resetAtProvider("")
 	s.openSite()
 	s.importFirstLines()
 	s.trace = nil
