@@ -198,7 +198,7 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 		Balancer: cmp.Or(b.Balancer, "own"), WorkersFirst: b.WorkersFirst, WorkerSignIns: b.WorkerSignIns, TOTPMax: lab.TOTPMaxForLoads, Tiers: b.Tiers,
 		ScaleAuto: b.ScaleAuto, CampaignLead: b.CampaignLead, NoCache: b.NoCache, RecommendedWebhooks: b.RecommendedWebhooks,
 		Core: "simulated", CoreSeatsAuto: b.CoreSeats == 0, CustomerTLS: b.CustomerTLS, FairLine: !b.SingleLine,
-		Hospital: b.OtherPartner, IdlePartners: b.IdlePartners,
+		Hospital: b.OtherPartner, IdlePartners: b.IdlePartners, SignIn: lab.SignInPassword,
 	}
 	if lab.MeasuresInitSettings() {
 		d.UseInitSettings()
