@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -196,6 +197,42 @@ func TestProtections_AMoveIsKept(t *testing.T) {
 		t.Errorf("kept %s", kept)
 	}
 	b.hasCredentials(", s, b")
+}
+
+func TestProtections_AMoveHidesNoOtherProtection(t *testing.T) {
+	f := func(want, credentials string, act func(later *bank)) {
+		t.Helper()
+		b := importedBank(t, 0)
+		later := b.backup()
+		later.importsMove(movingAway(), "")
+		act(later)
+		if kept := fmt.Sprint(b.m.KeepProtections(later.m, nil)); kept != want {
+			t.Errorf("kept %s, want %s", kept, want)
+		}
+		b.hasCredentials(credentials)
+		if access, _ := b.m.Access(1); !access.Blocked {
+			t.Errorf("after keeping %s, the customer is not blocked", want)
+		}
+	}
+	f("[{move customer 1 0 true}]", "q, s, a", func(later *bank) { later.importsMove(movingBack("q"), "q") })
+	f("[{move customer 1 0 true} {recovery customer 1 0 true}]", ", s, a", func(later *bank) {
+		later.must(Done, recoveryWithoutCode())
+		later.must(Done, blocking(1, false))
+	})
+}
+
+func TestMove_BackAfterARecoveryWarnsOfEarlierPasswords(t *testing.T) {
+	b := importedBank(t, 0)
+	b.importsMove(movingAway(), "")
+	warns := func() bool {
+		plan := b.m.CustomerBase(1).PlanCustomer(resetting(movingBack("p"), CredentialPassword))
+		return strings.Contains(plan.Widens.String(), "was recovered")
+	}
+	before := warns()
+	b.must(Done, recoveryWithoutCode())
+	if before || !warns() {
+		t.Errorf("it warns before the recovery: %v, and after it: %v", before, warns())
+	}
 }
 
 func TestProtections_UndoingAMoveBringsNoRevokedPasswordBack(t *testing.T) {

@@ -72,6 +72,16 @@ func (h importHistory) countChanges(fields []string) {
 	}
 }
 
+// changesOf returns how often imports have changed a field.
+func (h importHistory) changesOf(field string) uint64 {
+	for _, f := range h.Fields {
+		if f.Field == field {
+			return f.Changes
+		}
+	}
+	return 0
+}
+
 // noteChange adds a field to those that the line changes, if the condition holds.
 func (p *ImportPlan) noteChange(field string, when bool) {
 	if when {

@@ -46,6 +46,8 @@ func (p *ImportPlan) customerWidenings(old *Customer, line *command.ImportLine, 
 	all.add(p.OtherPerson, "samePerson", "another person")
 	all.add(p.Moves && next.ByProvider, fieldSignIn, "moves to the identity provider")
 	all.add(p.Moves && old.ByProvider, fieldSignIn, "leaves the identity provider")
+	// The move there has erased the hash, so the journal cannot tell.
+	all.add(p.Moves && old.ByProvider && old.Recovered != 0, fieldSignIn, "was recovered, so no earlier password is safe")
 	for _, c := range next.credentials() {
 		unknown := c.kind == CredentialPassword && line.GetUnknownPassword()
 		all.add(p.Replaced.has(c.kind) && !c.missing() && !unknown, "", "new "+c.kind.String())

@@ -202,10 +202,17 @@ func (h importHistory) addRevoked(other importHistory) {
 // keepMove keeps where the customer signs in, so that neither an erased hash nor the provider lets anybody in again. The
 // password of a move back may be the very fault that the restore is to undo, so that customer is also blocked.
 func (k *keeper) keepMove(old, now *Customer, name string) {
-	if !k.descends || old.ByProvider == now.ByProvider || !k.keeps(ProtectMove, name, true) {
+	key := customerHistoryKey(old.ID)
+	history, later := k.m.importHistory(key), k.later.importHistory(key)
+	hasMoreMoves := func() bool { return later.changesOf(fieldSignIn) > history.changesOf(fieldSignIn) } // also there and back
+	moved := old.ByProvider != now.ByProvider || hasMoreMoves()
+	if !k.descends || !moved || !k.keeps(ProtectMove, name, true) {
 		return
 	}
-	later := k.later.importHistory(customerHistoryKey(old.ID))
+	for hasMoreMoves() {
+		history.countChanges([]string{fieldSignIn})
+	}
+	k.m.putImportHistory(key, history)
 	// keepCredentials finds revoked factors by comparing the histories, so they must still differ.
 	later.Former = slices.DeleteFunc(later.Former, func(f *command.FormerCredential) bool { return f.Secret != command.Secret_SECRET_PASSWORD })
 	k.takeCredentials(old, now, CredentialPassword, later)
@@ -237,6 +244,7 @@ func (k *keeper) keepCredentials(old, now *Customer, name string) {
 	if revoked == 0 || !k.keeps(kind, name, true) {
 		return
 	}
+	old.Recovered = max(old.Recovered, now.Recovered)
 	k.takeCredentials(old, now, revoked, later)
 	if kind == ProtectRecovery {
 		k.blockFor(old.ID, "credentials were revoked after the restored moment; check the new ones, or recover the customer again")
@@ -256,7 +264,6 @@ func (k *keeper) takeCredentials(old, now *Customer, revoked Credentials, later 
 		m.countOldHash(old.OldHash, now.OldHash)
 		old.PasswordChanged, old.OldHash, old.RehashedFrom = now.PasswordChanged, now.OldHash, now.RehashedFrom
 		old.ByProvider = now.ByProvider
-		old.Recovered = max(old.Recovered, now.Recovered)
 	}
 	old.Protection = Protection{old.Protected | now.Protected&revoked, old.Resets | now.Resets&revoked, old.Stale | now.Stale&revoked}
 	history.Tracked, history.Incomplete = history.Tracked|later.Tracked&uint32(revoked), history.Incomplete|later.Incomplete
