@@ -70,6 +70,7 @@ func (s *Store) freezeByName(from *Client, names, passwords forms, code string, 
 	// Rule 9: both attempts are committed before either is checked. The last one before a lock goes to the code, because a
 	// browser fills in the password unasked.
 	byCode := byPassword
+	byPassword.spareProvidersCustomer()
 	if hasCode {
 		if err := s.count(&byCode, deadline); err != nil {
 			return Frozen{}, err
@@ -152,7 +153,7 @@ func (s *Store) freeze(id []byte, c *command.Freeze, deadline time.Time) (Frozen
 			return Frozen{}, ErrEnded
 		}
 		return Frozen{}, ErrWrong
-	case journal.FactorRefused, journal.NotFound:
+	case journal.FactorRefused, journal.NotFound, journal.NotAllowed:
 		return Frozen{}, ErrWrong
 	}
 	return Frozen{}, fmt.Errorf("%w: freeze: %s", ErrUnavailable, result.Verdict)

@@ -22,8 +22,8 @@ var (
 	// ErrTrip means that the trip was not begun here, was used, is too old, or is older than the customer's last sign-in or
 	// sign-out. It matches ErrUsed.
 	ErrTrip = fmt.Errorf("%w: the trip to the identity provider is no longer valid; begin again", ErrUsed)
-	// ErrNotAtProvider means that the provider has named nobody who signs in there. It matches ErrWrong.
-	ErrNotAtProvider = fmt.Errorf("%w: no customer with this id was imported to sign in at the identity provider", ErrWrong)
+	// ErrNotAtProvider means that the provider has named nobody who signs in there.
+	ErrNotAtProvider = errors.New("session: no customer with this id was imported to sign in at the identity provider")
 	// ErrOnlyAtProvider means that a right passkey neither signs its customer in nor resets a password. It matches ErrPasskey.
 	ErrOnlyAtProvider = fmt.Errorf("%w: its customer signs in at the identity provider", ErrPasskey)
 )
@@ -139,11 +139,11 @@ func (s *Store) SignInByProvider(t *Trip, customer journal.CustomerID, device []
 //
 // Errors: ErrNotAtProvider, ErrUnavailable.
 func (s *Store) FreezeByProvider(customer journal.CustomerID, deadline time.Time) (Frozen, error) {
-	frozen, err := s.freeze(commandID(), &command.Freeze{Customer: uint64(customer), ByProvider: true}, deadline)
+	frozen, err := s.metrics.frozen(s.freeze(commandID(), &command.Freeze{Customer: uint64(customer), ByProvider: true}, deadline))
 	if errors.Is(err, ErrWrong) {
 		err = ErrNotAtProvider
 	}
-	return s.metrics.frozen(frozen, err)
+	return frozen, err
 }
 
 // OwnerHasPassword reports whether a browser is a known device of a customer who does not sign in at the identity provider. Like

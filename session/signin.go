@@ -123,6 +123,7 @@ func (s *Store) tryPassword(from *Client, names, passwords forms, deadline time.
 		return a, "", "", err
 	}
 	defer place.release()
+	a.spareProvidersCustomer()
 	// Rule 9: the attempt is committed before the password is looked at.
 	if err := s.count(&a, deadline); err != nil {
 		return a, "", "", err
@@ -230,7 +231,7 @@ func (s *Store) lookUp(from netip.Addr, names forms, device knownDevice, now tim
 	}
 	return attempt{
 		from: from, username: names[len(names)-1], // all spellings of a name share their count
-		customer: customer.ID, against: against, broken: broken, totp: customer.TOTPSealed,
+		customer: customer.ID, against: against, broken: broken, totp: customer.TOTPSealed, byProvider: customer.ByProvider,
 		checked: sha256.Sum256(customer.PasswordSealed), known: device.knows(customer.ID, tagOfPassword(&customer)),
 	}, nil
 }
@@ -340,10 +341,20 @@ type attempt struct {
 	totp         []byte            // the authenticator's seed, sealed
 	checked      [sha256.Size]byte // of the sealed password with which the given one is compared
 	known        bool              // from one of the customer's own devices
+	byProvider   bool              // the customer has no password
 	open         bool              // the journal allows the password to be checked
 	verdict      journal.Verdict
 	access       journal.Access
 	reportedLock journal.Millis // what unknown devices are told: until when the name is locked, or 0
+}
+
+// spareProvidersCustomer makes an attempt at a password that does not exist count for nobody. Customers who try the provider's
+// password here, as in its outage, would otherwise lock the lane in which their authenticator freezes.
+func (a *attempt) spareProvidersCustomer() {
+	if a.byProvider {
+		a.customer = nobody
+		a.known = false
+	}
 }
 
 // refusal decides what the caller is told after a failed attempt. A known device is told what the journal says. A

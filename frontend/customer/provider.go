@@ -280,6 +280,8 @@ func (c *Pages) answerTripFailed(q *request, trip *session.Trip, err error) {
 		c.Logger.Warn("customer: a return from the identity provider was refused", "shown", shown, "reference", edge.Reference(q.RequestCtx), "error", err)
 	}
 	switch {
+	case trip.From == freezePage && refused:
+		c.redirectToStep(q, "freeze", "freeze-wrong")
 	case trip.From == freezePage:
 		c.redirectToStep(q, "freeze", "freeze-later")
 	case refused:

@@ -419,7 +419,7 @@ func TestProvider_FreezesWithoutASessionEvenWhileAThiefSignsIn(t *testing.T) {
 		departure := thief.departs(thief.open("/sign-in"))
 		h.close(true)
 		h.bank.line.ProviderFull = true
-		i.traveller(t, h.browser()).travels("/freeze", "bert").wantName(t, "freeze; why=freeze-later")
+		i.traveller(t, h.browser()).travels("/freeze", "bert").wantName(t, "freeze; why=freeze-wrong")
 		back := v.types(v.departs(v.open("/freeze")), "anna")
 		thief.open(thief.types(departure, "anna")).wantName(t, "payments")
 		v.open(back).wantName(t, "frozen")
@@ -463,6 +463,18 @@ func TestProvider_FreezingNeedsNoProvider(t *testing.T) {
 			p.wantName(t, "frozen")
 		})
 	}
+}
+
+func TestProvider_ItsPasswordInOurFormsLocksNoFreezeButWrongCodesDo(t *testing.T) {
+	withProvider(t, func(t *testing.T, h *fixture, _ *identity, v traveller) {
+		for range journal.LockAfter {
+			v.enters("anna", providerPassword)
+			v.freezes("username", "anna", "password", providerPassword)
+			v.freezes("username", "carl", "code", h.wrongCode())
+		}
+		v.freezes("username", "carl", "code", h.code(0)).wantName(t, "freeze; why=freeze-locked")
+		v.freezes("username", "anna", "code", h.code(0)).wantName(t, "frozen")
+	})
 }
 
 func TestOutMeansOut_APasskeyConfirmsButLeadsNotAroundTheProvider(t *testing.T) {

@@ -94,7 +94,7 @@ func TestMove_WithoutAProviderOnlyTheWayThereIsRefused(t *testing.T) {
 		b.Flags = nil
 		b.Restart()
 		file := providerLine(101, phoneA, phoneB) + providerLine(102) + providerLine(103)
-		b.imports(1, "customers", file, "", "imported 1, rejected 2", "102: signIn is \"provider\", but this node has no identity provider")
+		b.imports(1, "customers", file, "", "imported 1, rejected 2", "102: signIn is \"provider\", but the leader has no identity provider")
 		b.signsIn("u102", firstPassword, true)
 		b.Import("customers", passwordLine(101))
 		b.signsIn("u101", firstPassword, true)

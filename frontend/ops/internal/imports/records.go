@@ -160,7 +160,7 @@ func (i *Job) takeSignIn(l *Line, in *api.Customer) (err error) {
 	byProvider := old.ByProviderAfter(put)
 	switch changes := byProvider != old.ByProvider; {
 	case changes && byProvider && !i.HasProvider:
-		return errors.New(`signIn is "provider", but this node has no identity provider; set oidc-issuer on all nodes, and import the line again`)
+		return errors.New(`signIn is "provider", but the leader has no identity provider; set oidc-issuer on all nodes, and import the line again`)
 	case changes && old.ID != 0 && put.Line == nil:
 		return errors.New("this node cannot change signIn, because it does not know the revoked passwords; import the line at a coordinator")
 	case byProvider:
