@@ -202,7 +202,9 @@ func (r *Room) ProviderFull() bool { return r.provider.full(r.now) }
 
 // tripTimes tells a queue at the provider from the time that people take to type.
 type tripTimes struct {
-	recent  []trip  // oldest first
+	recent  [tripsMax]trip // a ring; with a slice, Room would not be comparable
+	oldest  int
+	count   int
 	quick   float64 // seconds that the quickest of them took
 	normal  float64 // the same without a queue
 	age     float64 // seconds since the first estimate
@@ -216,10 +218,19 @@ type trip struct {
 }
 
 func (t *tripTimes) add(now Time, took time.Duration) {
-	if len(t.recent) == tripsMax {
-		t.recent = t.recent[1:]
+	if t.count == tripsMax {
+		t.dropOldest()
 	}
-	t.recent = append(t.recent, trip{now, max(took, 0)})
+	*t.at(t.count) = trip{now, max(took, 0)}
+	t.count++
+}
+
+// at returns the trip that has i older ones.
+func (t *tripTimes) at(i int) *trip { return &t.recent[(t.oldest+i)%tripsMax] }
+
+func (t *tripTimes) dropOldest() {
+	t.oldest = (t.oldest + 1) % tripsMax
+	t.count--
 }
 
 // delay returns by how many seconds trips take longer than is normal.
@@ -227,18 +238,18 @@ func (t *tripTimes) delay() float64 { return max(t.quick-t.normal, 0) }
 
 func (t *tripTimes) pass(now Time, dt float64) {
 	t.stale += dt
-	if len(t.recent) < tripsMin {
+	if t.count < tripsMin {
 		t.stale = 0
 	}
 	if t.stale < tripsEvery {
 		return
 	}
-	for len(t.recent) > tripsMin && now-t.recent[0].ended > tripsOver {
-		t.recent = t.recent[1:]
+	for t.count > tripsMin && now-t.at(0).ended > tripsOver {
+		t.dropOldest()
 	}
-	took := make([]time.Duration, len(t.recent))
-	for i, trip := range t.recent {
-		took[i] = trip.took
+	took := make([]time.Duration, t.count)
+	for i := range took {
+		took[i] = t.at(i).took
 	}
 	slices.Sort(took)
 	t.quick = took[int(tripsQuick*float64(len(took)))].Seconds()
