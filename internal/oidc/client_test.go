@@ -243,7 +243,7 @@ func TestNothingThatTheProviderSendsReachesAnErrorOrTheLog(t *testing.T) {
 			_, err := r.signIn()
 			time.Sleep(time.Minute)
 			synctest.Wait()
-			if said := fmt.Sprint(err, r.client.Conditions(), r.log.String()); err == nil || strings.Contains(said, private) {
+			if said := fmt.Sprint(err, r.client.Conditions(), r.logged()); err == nil || strings.Contains(said, private) {
 				r.Errorf("said: %s", said)
 			}
 		})

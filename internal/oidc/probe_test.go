@@ -47,8 +47,8 @@ func TestAProviderThatIsDownIsNoticedAndRecoversWithinSeconds(t *testing.T) {
 			r.provider.SetDown(true)
 			time.Sleep(8 * time.Second)
 		}
-		if got := strings.Count(r.log.String(), "\n"); got != 5 {
-			r.Errorf("the log should have a line for each change:\n%s", r.log.String())
+		if got := strings.Count(r.logged(), "\n"); got != 5 {
+			r.Errorf("the log should have a line for each change:\n%s", r.logged())
 		}
 	})
 }
@@ -126,8 +126,8 @@ func TestAStallOfSomeSecondsDoesNotMakeTheProviderDown(t *testing.T) {
 		r.handle(provider.DiscoveryPath, nil)
 		time.Sleep(time.Minute)
 		r.wantUp(true, "")
-		if strings.Contains(r.log.String(), "down") {
-			r.Error(r.log.String())
+		if strings.Contains(r.logged(), "down") {
+			r.Error(r.logged())
 		}
 	})
 }

@@ -209,3 +209,9 @@ func (r *rig) wantUp(up bool, code health.Code, words ...string) {
 		}
 	}
 }
+
+// logged returns the log, once a probe that is due at this very moment has ended.
+func (r *rig) logged() string {
+	synctest.Wait()
+	return r.log.String()
+}
