@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
-	"net/url"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -126,15 +125,10 @@ func (c *Client) authorizationURL(m *metadata, t Trip, state, language string) s
 // SignOutURL returns the address at which a browser signs out of the provider, or "" if none is known.
 func (c *Client) SignOutURL() string {
 	m := c.metadata.Load()
-	if m == nil || m.SignOutURL == "" {
+	if m == nil {
 		return ""
 	}
-	u, _ := url.Parse(m.SignOutURL) // discover has checked it
-	query := u.Query()
-	query.Set("client_id", c.config.ClientID)
-	query.Set("post_logout_redirect_uri", c.publicURL(SignedOutPath))
-	u.RawQuery = query.Encode()
-	return u.String()
+	return m.signOutLink
 }
 
 // Identify exchanges the code of a return, and returns the id of the customer whom the provider names. issuer is the return's

@@ -36,6 +36,8 @@ type metadata struct {
 	ResponseTypes    []string `json:"response_types_supported"`
 	ChallengeMethods []string `json:"code_challenge_methods_supported"`
 	Algorithms       []string `json:"id_token_signing_alg_values_supported"`
+
+	signOutLink string // every sign-in page shows it
 }
 
 // CheckURL refuses an address to which secrets or customers' passwords must not travel. The error does not quote it.
@@ -72,10 +74,21 @@ func (c *Client) discover(ctx context.Context) (*metadata, *fault) {
 			return nil, &fault{ErrUnavailable, phrase.New(keyEndpoint, "name", e[0])}
 		}
 	}
-	if CheckURL(m.SignOutURL) != nil {
-		m.SignOutURL = "" // customers can sign in without it
-	}
+	m.signOutLink = c.signOutLink(m.SignOutURL)
 	return m, nil
+}
+
+// signOutLink adds the client's parameters to the provider's address. It returns "" for an unusable one: customers can sign in without it.
+func (c *Client) signOutLink(address string) string {
+	if CheckURL(address) != nil {
+		return ""
+	}
+	u, _ := url.Parse(address) // CheckURL has parsed it
+	query := u.Query()
+	query.Set("client_id", c.config.ClientID)
+	query.Set("post_logout_redirect_uri", c.publicURL(SignedOutPath))
+	u.RawQuery = query.Encode()
+	return u.String()
 }
 
 func (c *Client) get(ctx context.Context, address string) ([]byte, *fault) {
