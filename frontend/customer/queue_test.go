@@ -62,6 +62,7 @@ func (h *queue) queues(v *browser) (id journal.PaymentID, link string, queued, c
 	h.takeSeat()
 	queued = v.follow(v.submit(code, "code", "code", h.code(0)))
 	queued.want(h.t, 200, h.says("queued-title"))
+	synctest.Wait() // the attempt is taken back after the page was sent, and must not meet a fault that the test sets next
 	return id, link, queued, code
 }
 
@@ -154,7 +155,6 @@ func TestAtMostOneDebit_EveryWayBackLeadsToTheQueue(t *testing.T) {
 		if e, _, _ := h.pages.Why(id.String()); !e.Uncertain || !slices.Contains(e.Tell["en"], h.says("queued-title")) {
 			t.Errorf("support is told %v", e.Tell)
 		}
-		synctest.Wait() // the attempt is taken back after the page was sent
 		if len(h.bank.confirms) != 1 || h.codeFailures() != 0 {
 			t.Errorf("%d confirmations, %d attempts", len(h.bank.confirms), h.codeFailures())
 		}
