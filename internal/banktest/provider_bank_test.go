@@ -55,6 +55,31 @@ func TestDemoCustomersMoveToTheProviderAndBack(t *testing.T) {
 	})
 }
 
+func TestDemoHasTheSeatsOfItsFlagsAfterARunWithTheProvider(t *testing.T) {
+	runWithProvider(t, 2, 20, func(b *Bank) { b.SetSeats(64) }, func(b *Bank) {
+		f := func(signIn string, seats int) {
+			b.T.Helper()
+			b.Dev.SignIn = signIn
+			b.SetSeats(seats)
+			b.Dev.CoreSeatsAuto = seats == 0
+			b.writeDemo()
+			b.Restart()
+			b.Seed()
+			var policy ops.Policy
+			must(b.T, b.Client(b.Token).Get(b.T.Context(), b.Demo.Operator.URL+"/api/v1/policy", &policy))
+			if policy.Seats != seats {
+				b.T.Errorf("with sign-in by %s: %d seats, want %d", signIn, policy.Seats, seats)
+			}
+		}
+		f(lab.SignInPassword, 1)
+		f(lab.SignInPassword, 64)
+		f(lab.SignInProvider, 64)
+		f(lab.SignInProvider, 8)
+		f(lab.SignInProvider, 0)
+		f(lab.SignInPassword, 2)
+	})
+}
+
 func TestWhileTheProviderIsDownAllOthersGoOnUnslowed(t *testing.T) {
 	const waiting, passwords = 40, 20
 	runWithProvider(t, 2+passwords+waiting, 2, func(b *Bank) { b.Dev.KeepPasswords = passwords }, func(b *Bank) {

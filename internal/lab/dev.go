@@ -402,7 +402,7 @@ type seeded struct {
 	Customers    int    `json:"customers"`
 	PasswordHash string `json:"passwordHash"`
 	Provider     bool   `json:"provider,omitempty"`
-	ProviderRate int    `json:"providerRate,omitempty"`
+	demoPolicy
 }
 
 // Seed imports the demo partner, the accounts and the customers, each through the interface that a real bank would use.
@@ -423,7 +423,8 @@ func (d *Dev) Seed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if done.Partners == partners && done.Customers == all && done.ProviderRate == d.providerRate() {
+	policy := d.policyAfter(done.demoPolicy)
+	if done.Partners == partners && done.Customers == all && done.demoPolicy == policy {
 		return nil
 	}
 	if done.Partners != partners {
@@ -436,8 +437,8 @@ func (d *Dev) Seed(ctx context.Context) error {
 			return err
 		}
 	}
-	if done.ProviderRate != d.providerRate() {
-		if err := d.stateProviderRate(ctx); err != nil {
+	if done.demoPolicy != policy {
+		if err := d.statePolicy(ctx, policy); err != nil {
 			return err
 		}
 	}
@@ -446,7 +447,7 @@ func (d *Dev) Seed(ctx context.Context) error {
 			return err
 		}
 	}
-	text, err := json.Marshal(seeded{Partners: partners, Customers: all, PasswordHash: d.PasswordHash, Provider: d.HasProvider(), ProviderRate: d.providerRate()})
+	text, err := json.Marshal(seeded{Partners: partners, Customers: all, PasswordHash: d.PasswordHash, Provider: d.HasProvider(), demoPolicy: policy})
 	if err != nil {
 		return fmt.Errorf("lab: %w", err)
 	}

@@ -200,8 +200,25 @@ func (d *Dev) providerRate() int {
 	return d.ProviderCapacity
 }
 
-// stateProviderRate puts the provider's rate into the policy. Like SetLimits, it waits until a new cluster accepts that.
-func (d *Dev) stateProviderRate(ctx context.Context) error {
+// demoPolicy is what the demo states in the bank's policy. A policy also stores the seats, which then override --core-seats.
+type demoPolicy struct {
+	ProviderRate int `json:"providerRate,omitempty"`
+	Seats        int `json:"seats,omitempty"` // 0: derived
+}
+
+// policyAfter returns what the demo is to state, given what an earlier start has stated. Only a provider's rate makes it begin.
+func (d *Dev) policyAfter(stated demoPolicy) demoPolicy {
+	switch {
+	case d.providerRate() == 0 && stated == demoPolicy{}:
+		return stated
+	case d.CoreSeatsAuto && !d.CoreFixed && d.Admission != "off":
+		return demoPolicy{ProviderRate: d.providerRate()}
+	}
+	return demoPolicy{ProviderRate: d.providerRate(), Seats: d.CoreSeats}
+}
+
+// statePolicy changes the bank's policy. Like SetLimits, it waits until a new cluster accepts that.
+func (d *Dev) statePolicy(ctx context.Context, want demoPolicy) error {
 	token, err := d.OperatorToken()
 	if err != nil {
 		return err
@@ -211,14 +228,14 @@ func (d *Dev) stateProviderRate(ctx context.Context) error {
 	defer cancel()
 	if harness.Poll(ctx, func() (bool, error) {
 		var now ops.Policy
-		if err = at.Get(ctx, "/api/v1/policy", &now); err == nil && now.ProviderRate != d.providerRate() {
+		if err = at.Get(ctx, "/api/v1/policy", &now); err == nil && (now.ProviderRate != want.ProviderRate || now.Seats != want.Seats) {
 			err = at.Call(ctx, http.MethodPost, "/api/v1/policy", &ops.PolicyRequest{
-				Fence: now.Version, Shares: now.Shares, Weights: now.Weights, Seats: now.Seats, Closed: now.Closed, ProviderRate: new(d.providerRate()), Reason: "demo data",
+				Fence: now.Version, Shares: now.Shares, Weights: now.Weights, Seats: want.Seats, Closed: now.Closed, ProviderRate: &want.ProviderRate, Reason: "demo data",
 			}, nil)
 		}
 		return err == nil, nil
 	}) != nil {
-		return fmt.Errorf("lab: stating the provider's rate: %w", cmp.Or(err, ctx.Err()))
+		return fmt.Errorf("lab: stating the provider's rate and the seats: %w", cmp.Or(err, ctx.Err()))
 	}
 	return nil
 }
