@@ -349,7 +349,8 @@ func TestOverloadMeasuresBottlenecks(t *testing.T) {
 	f := func(name, multiple, step string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := measured(t, "overload", "--bottleneck", name, "--multiples", multiple, "--seconds", "2", "--pace", "0.001", "--customers", "300")
+			// Each customer pays once while the peak is measured for 4.5 s, so there must be more than any processor can sign in.
+			r := measured(t, "overload", "--bottleneck", name, "--multiples", multiple, "--seconds", "2", "--pace", "0.001", "--customers", "2000")
 			if !slices.ContainsFunc(r.Phase(name).Steps, func(s report.Step) bool { return s.Name == step && s.Completed > 0 }) {
 				t.Errorf("nobody completed %q: %v", step, r.Phase(name).Reasons)
 			}
