@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
 
-	"netbank/frontend/ops"
 	"netbank/internal/lab/harness"
 )
 
@@ -18,10 +16,15 @@ const (
 	// dayLengthMin leaves more than recoveryMax between a repair and the next fault.
 	dayLengthMin = 25 * time.Minute
 	atCore       = "core"
+	// The sale begins and ends with these faults, by their index. Its line lasts for about two more.
+	saleFirstFault = 7
+	saleLastFault  = 9
+	// shortWait is the median wait in line that the hospital may have during the sale, and that the shop must exceed.
+	shortWait = 5 * time.Second
 )
 
 // dayFaults come one after the other. The only restart of a node is first, so that it hides no leak. A closed log cannot
-// be repaired, so it is last.
+// be repaired, so it is last. The steps of all clocks stay, and are together less than the journal follows in an hour.
 var dayFaults = []sickCase{
 	{sickness{fault: Kill}, 0, atLeader},
 	{sickness{fault: slowDisk}, 700 * time.Millisecond, atLeader},
@@ -29,10 +32,13 @@ var dayFaults = []sickCase{
 	{sickness{fault: closedIn}, 0, atLeader},
 	{sickness{fault: ClockStep}, 8 * time.Hour, atLeader},
 	{sickness{fault: CoreAway}, 0, atCore},
-	{sickness{fault: Pause}, 0, atLeader},
-	{sickness{fault: closedOut}, 0, atLeader},
 	{sickness{fault: silentNames}, 0, atLeader},
+	{sickness{fault: Pause}, 0, atLeader},
+	{sickness{fault: pausedStepped}, 7 * time.Second, atAll},
+	{sickness{fault: closedOut}, 0, atLeader},
+	{sickness{fault: clocksBack}, 20 * time.Second, atAll},
 	{sickness{fault: slowDisk}, 1500 * time.Millisecond, atFollower},
+	{sickness{fault: pausedSlewed}, 7 * time.Second, atLeader},
 	{sickness{fault: closedOut}, 0, atWorker},
 	{sickness{fault: blockedLog}, 0, atLeader},
 	{sickness{fault: closedLog}, 0, atLeader},
@@ -54,15 +60,22 @@ func planDay(length time.Duration) (plan []period) {
 	return plan
 }
 
-// runDay sends steady payments through all faults, and writes the chart.
+func planSale(length time.Duration) (begins, ends time.Duration) {
+	plan := planDay(length)
+	return plan[saleFirstFault].began, plan[saleLastFault].ended
+}
+
+// runDay sends payments through all faults, and writes the chart.
 func (t *trial) runDay(ctx context.Context, length time.Duration) error {
-	if err := t.stateCapacity(2 * t.rate); err != nil {
+	if err := t.stateCapacity(); err != nil {
 		return err
 	}
 	t.began = time.Now()
 	var all sync.WaitGroup
 	var used []usage
+	var unsent error
 	all.Go(func() { t.measure(ctx, length) })
+	all.Go(func() { unsent = t.sendCustomers(ctx, length) })
 	all.Go(func() { used = t.watchUsage(ctx, length) })
 	plan := planDay(length)
 	var broken error
@@ -72,17 +85,60 @@ func (t *trial) runDay(ctx context.Context, length time.Duration) error {
 		}
 	}
 	all.Wait()
-	say("  %d of %d payments failed or were late", countFailed(t.attempts), len(t.attempts))
-	return errors.Join(broken, drawDay(t.rig.dir, plan, t.attempts, used))
+	debits, pages := byChannel(t.attempts)
+	for _, c := range []channel{debits, pages} {
+		say("  %d of %d %s failed or were late", countFailed(c.attempts), len(c.attempts), c.name)
+	}
+	return errors.Join(unsent, broken, judgeSale(length, t.attempts), drawDay(t.rig.dir, plan, t.attempts, used))
 }
 
-func (t *trial) stateCapacity(perSecond int) error {
-	var now ops.Policy
-	if err := t.rig.operate(t.rig.nodes[0], http.MethodGet, "/api/v1/policy", nil, &now); err != nil {
-		return err
+// channel is payments that are judged together, so that the many debits cannot hide a failure of the pages.
+type channel struct {
+	name     string
+	attempts []attempt
+}
+
+// byChannel separates the attempts, and lets each begin at its customer's turn. The wait in line is judged by judgeSale.
+func byChannel(attempts []attempt) (debits, pages channel) {
+	debits.name = "debits"
+	pages.name = "payments on the pages"
+	for _, a := range attempts {
+		a.at += a.waited
+		a.took -= a.waited
+		if a.kind == plainDebit {
+			debits.attempts = append(debits.attempts, a)
+		} else {
+			pages.attempts = append(pages.attempts, a)
+		}
 	}
-	next := ops.PolicyRequest{Fence: now.Version, Shares: now.Shares, CoreCapacity: &perSecond, Reason: "chaos"}
-	return t.rig.operate(t.rig.nodes[0], http.MethodPost, "/api/v1/policy", &next, nil)
+	return debits, pages
+}
+
+// judgeSale checks that the sale has had a line, and that the hospital's customers have hardly waited in it.
+func judgeSale(length time.Duration, attempts []attempt) error {
+	begins, ends := planSale(length)
+	shop := medianWait(attempts, shopPayment, begins, ends)
+	hospital := medianWait(attempts, hospitalPayment, begins, ends)
+	say("  the sale: the median wait in line was %.1f s for the shop, and %.1f s for the hospital", shop.Seconds(), hospital.Seconds())
+	if shop <= shortWait || hospital > shortWait {
+		return fmt.Errorf("during the sale, the shop's customers and only they should wait for more than %v", shortWait)
+	}
+	return nil
+}
+
+// medianWait is that of the customers who came in a span of time, or 0 if none did.
+func medianWait(attempts []attempt, kind paymentKind, from, until time.Duration) time.Duration {
+	var waits []time.Duration
+	for _, a := range attempts {
+		if a.kind == kind && a.at >= from && a.at < until {
+			waits = append(waits, a.waited)
+		}
+	}
+	if len(waits) == 0 {
+		return 0
+	}
+	slices.Sort(waits)
+	return waits[len(waits)/2]
 }
 
 func (t *trial) runPeriod(ctx context.Context, p period) error {
@@ -108,7 +164,8 @@ func (t *trial) runPeriod(ctx context.Context, p period) error {
 	t.lock.Lock()
 	attempts := t.attempts // which are only appended to
 	t.lock.Unlock()
-	return p.judge(attempts)
+	debits, pages := byChannel(attempts)
+	return errors.Join(p.judge(debits), p.judge(pages))
 }
 
 func (t *trial) sleepUntil(ctx context.Context, at time.Duration) bool {
@@ -116,17 +173,17 @@ func (t *trial) sleepUntil(ctx context.Context, at time.Duration) bool {
 }
 
 // judge prints how soon payments settled again, after the fault and after its repair. No bank can hide a fault of its core.
-func (p period) judge(attempts []attempt) error {
-	afterFault, failedBefore := recoveryBetween(attempts, p.began, p.repaired)
-	afterRepair, failedAfter := recoveryBetween(attempts, p.repaired, p.ended)
-	say("  %s: payments failed until %.1f s after the fault and %.1f s after its repair; %d in all",
-		p, afterFault.Seconds(), afterRepair.Seconds(), failedBefore+failedAfter)
+func (p period) judge(c channel) error {
+	afterFault, failedBefore := recoveryBetween(c.attempts, p.began, p.repaired)
+	afterRepair, failedAfter := recoveryBetween(c.attempts, p.repaired, p.ended)
+	say("  %s: %s failed until %.1f s after the fault and %.1f s after its repair; %d in all",
+		p, c.name, afterFault.Seconds(), afterRepair.Seconds(), failedBefore+failedAfter)
 	longest := afterRepair
 	if p.role != atCore {
 		longest = max(afterFault, afterRepair)
 	}
 	if longest > recoveryMax {
-		return fmt.Errorf("payments still failed after %.1f s", longest.Seconds())
+		return fmt.Errorf("%s still failed after %.1f s", c.name, longest.Seconds())
 	}
 	return nil
 }

@@ -56,26 +56,39 @@ func (t *trial) watchUsage(ctx context.Context, length time.Duration) (all []usa
 
 // drawDay writes a chart of the payments and the resources, one below the other.
 func drawDay(dir string, plan []period, attempts []attempt, used []usage) error {
-	paid := make(map[int]float64)
-	for _, a := range attempts {
-		if a.inTime() {
-			paid[int(a.at/sampleEvery)] += 1 / sampleEvery.Seconds()
+	settledPanel := func(title string, c channel) *plot.Plot {
+		paid := make(map[int]float64)
+		for _, a := range c.attempts {
+			if a.inTime() {
+				paid[int(a.at/sampleEvery)] += 1 / sampleEvery.Seconds()
+			}
 		}
+		return panel(title, plan, len(used), func(i int) float64 { return paid[i] })
 	}
-	payments := panel("Payments settled a second; faults are shaded", plan, len(used), func(i int) float64 { return paid[i] })
+	waitPanel := func(title string, kind paymentKind) *plot.Plot {
+		return panel(title, plan, len(used), func(i int) float64 {
+			from := time.Duration(i) * sampleEvery
+			return medianWait(attempts, kind, from, from+sampleEvery).Seconds()
+		})
+	}
+	debits, pages := byChannel(attempts)
+	payments := settledPanel("Customers who have paid on the pages or linked an account, a second; faults are shaded", pages)
 	var names plot.ConstantTicks
 	for _, p := range plan {
 		label := p.role + ":\n" + strings.NewReplacer("core-", "", "-", "\n").Replace(string(p.fault))
 		names = append(names, plot.Tick{Value: (p.began + p.repaired).Minutes() / 2, Label: label})
 	}
 	payments.X.Tick.Marker = names
-	panels := [][]*plot.Plot{{payments}}
+	shop := waitPanel("Median wait in line of the shop's newcomers, in seconds", shopPayment)
+	hospital := waitPanel("The same for the hospital", hospitalPayment)
+	hospital.Y.Max = max(hospital.Y.Max, shop.Y.Max)
+	panels := [][]*plot.Plot{{payments}, {settledPanel("Debits settled a second", debits)}, {shop}, {hospital}}
 	for k, r := range resources {
 		panels = append(panels, []*plot.Plot{panel(r.title, plan, len(used), func(i int) float64 { return used[i][k] })})
 	}
-	panels[len(resources)][0].X.Label.Text = "minutes"
+	panels[len(panels)-1][0].X.Label.Text = "minutes"
 
-	canvas := vgsvg.New(720, 480)
+	canvas := vgsvg.New(840, 760)
 	whole := vgdraw.New(canvas)
 	whole.SetColor(color.White)
 	whole.Fill(whole.Rectangle.Path())

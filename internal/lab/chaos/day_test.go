@@ -19,25 +19,58 @@ func steadyAttempts(failFrom, failUntil time.Duration) (all []attempt) {
 func TestADayFailsIfPaymentsRecoverLate(t *testing.T) {
 	f := func(role string, failFrom, failUntil time.Duration, passes bool) {
 		t.Helper()
-		p := planDay(time.Hour)[0] // from 240 s, repaired at 420 s, until 480 s
+		p := planDay(time.Hour)[0] // from 200 s, repaired at 350 s, until 400 s
 		p.role = role
-		if err := p.judge(steadyAttempts(failFrom*time.Second, failUntil*time.Second)); (err == nil) != passes {
+		if err := p.judge(channel{attempts: steadyAttempts(failFrom*time.Second, failUntil*time.Second)}); (err == nil) != passes {
 			t.Errorf("at the %s, with failures from %d to %d s: %v", role, failFrom, failUntil, err)
 		}
 	}
-	f(atLeader, 239, 255, true)
-	f(atLeader, 239, 256, false)
+	f(atLeader, 199, 215, true)
+	f(atLeader, 199, 216, false)
 	f(atLeader, 300, 301, false)
-	f(atLeader, 419, 425, true)
-	f(atLeader, 420, 440, false)
-	f(atLeader, 479, 500, true) // the next fault
-	f(atCore, 240, 430, true)
-	f(atCore, 240, 440, false)
+	f(atLeader, 349, 355, true)
+	f(atLeader, 350, 370, false)
+	f(atLeader, 399, 420, true) // the next fault
+	f(atCore, 200, 360, true)
+	f(atCore, 200, 370, false)
+}
+
+func TestAPaymentOnThePagesIsJudgedFromItsTurn(t *testing.T) {
+	debits, pages := byChannel([]attempt{
+		{kind: plainDebit, settled: true},
+		{kind: shopPayment, settled: true, at: time.Second, waited: time.Minute, took: time.Minute + paymentTimeMax},
+		{kind: firstDebit, settled: true, waited: time.Minute, took: time.Minute + paymentTimeMax + 1},
+		{kind: hospitalPayment, waited: time.Minute, took: time.Minute},
+	})
+	if len(debits.attempts) != 1 || len(pages.attempts) != 3 {
+		t.Fatalf("%d debits, and %d on the pages", len(debits.attempts), len(pages.attempts))
+	}
+	if first := pages.attempts[0]; first.at != time.Minute+time.Second || !first.inTime() || countFailed(pages.attempts) != 2 {
+		t.Errorf("%+v", pages.attempts)
+	}
+}
+
+func TestADayFailsWithoutALine_OrIfTheHospitalWaitsInIt(t *testing.T) {
+	begins, _ := planSale(time.Hour)
+	f := func(shopWait, hospitalWait time.Duration, passes bool) {
+		t.Helper()
+		err := judgeSale(time.Hour, []attempt{
+			{kind: shopPayment, at: begins, waited: shopWait},
+			{kind: hospitalPayment, at: begins, waited: hospitalWait},
+			{kind: hospitalPayment, at: begins - 1, waited: time.Hour},
+		})
+		if (err == nil) != passes {
+			t.Errorf("the shop waits for %v, and the hospital for %v: %v", shopWait, hospitalWait, err)
+		}
+	}
+	f(time.Minute, time.Second, true)
+	f(time.Minute, time.Minute, false)
+	f(0, 0, false)
 }
 
 func TestTheShortestDayCanFailAfterARepair(t *testing.T) {
 	p := planDay(dayLengthMin)[0]
-	if p.judge(steadyAttempts(p.repaired, p.ended)) == nil || p.judge(nil) == nil {
+	if p.judge(channel{attempts: steadyAttempts(p.repaired, p.ended)}) == nil || p.judge(channel{}) == nil {
 		t.Error("it passes without a payment")
 	}
 }

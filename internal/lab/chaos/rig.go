@@ -98,6 +98,10 @@ func newRig(c *Command) (_ *rig, err error) {
 		r.dev.CoreLimit = 0
 		r.dev.UseInitSettings()
 	}
+	if slices.Contains(c.Sick, string(hardDay)) {
+		r.dev.PasswordHash = "standard"
+		r.dev.Hospital = true
+	}
 	r.suspectAddr = take()
 	r.core = r.newNode("core", r.dev.CoreArgs())
 	r.core.ready = "http://" + r.dev.CoreAdmin + "/status"

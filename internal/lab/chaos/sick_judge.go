@@ -16,10 +16,21 @@ import (
 // paymentTimeMax is how long a payment may take and still count towards a recovery.
 const paymentTimeMax = 5 * time.Second
 
+type paymentKind int
+
+const (
+	plainDebit      paymentKind = iota
+	firstDebit                  // after its customer has signed in and consented to the mandate
+	shopPayment                 // on the pages
+	hospitalPayment             // on the pages, for a second partner
+)
+
 // attempt is one new payment.
 type attempt struct {
+	kind      paymentKind
 	at        time.Duration // since the fault began
 	took      time.Duration
+	waited    time.Duration // in line; it is a part of took
 	settled   bool
 	noneReady bool // so it was not sent
 }

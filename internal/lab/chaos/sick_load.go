@@ -16,9 +16,10 @@ import (
 // The load of a trial. Rates are per second.
 const (
 	debitRate       = 10
-	linkRate        = 2   // customers who link an account with a code from the gateway, and are then debited
-	mandatesPerNode = 4   // linked before the fault
-	attemptsMax     = 512 // of one kind, under way at once
+	linkRate        = 2                // customers who link an account with a code from the gateway, and are then debited
+	mandatesPerNode = 4                // linked before the fault
+	attemptsMax     = 512              // debits under way at once
+	lineTimeMax     = 15 * time.Minute // the default lifetime of a payment
 	smallCore       = `{"kind":"servers","servers":3,"debitMillis":40}`
 	tenfoldRate     = 750 // of what smallCore can do
 	probeEvery      = 500 * time.Millisecond
@@ -30,7 +31,7 @@ func (t *trial) warmUp(ctx context.Context, length time.Duration) error {
 	wanted := max(mandatesPerNode*len(t.nodes), 4*debits/bankDebitsMax) // so that no customer reaches the bank's limit
 	return harness.Poll(ctx, func() (bool, error) {
 		via := len(t.mandates) % len(t.nodes)
-		if mandate := t.link(via); mandate != "" && t.debit(ctx, via, mandate, t.newKey()).Status.Status == settled {
+		if mandate, _ := t.link(ctx, via); t.debitSettles(ctx, via, mandate) {
 			t.mandates = append(t.mandates, mandate)
 		}
 		return len(t.mandates) == wanted, nil
@@ -59,11 +60,9 @@ func (t *trial) measure(ctx context.Context, length time.Duration) {
 	if t.fault == tenfoldRush {
 		rate = tenfoldRate
 	} else { // in a rush, customers would still stand in line long after its end
-		all.Go(func() { t.offer(ctx, length, linkRate, t.link) })
+		all.Go(func() { t.offer(ctx, length, linkRate, firstDebit, t.linkAndDebit) })
 	}
-	all.Go(func() {
-		t.offer(ctx, length, rate, func(int) string { return t.mandates[t.load.rng.IntN(len(t.mandates))] })
-	})
+	all.Go(func() { t.offer(ctx, length, rate, plainDebit, t.debitAny) })
 	all.Wait()
 }
 
@@ -75,33 +74,42 @@ func (t *trial) probe(ctx context.Context, n *sickNode) {
 	}
 }
 
+// payer makes one payment, which it begins at a node. It returns how long the customer has waited in line.
+type payer func(ctx context.Context, via int) (paid bool, waited time.Duration)
+
 // offer begins payments at a steady rate, at the ready nodes in turn. None is tried again, which would hide a failure.
-func (t *trial) offer(ctx context.Context, length time.Duration, rate int, mandateAt func(via int) string) {
+func (t *trial) offer(ctx context.Context, until time.Duration, rate int, kind paymentKind, pay payer) {
 	var all sync.WaitGroup
 	defer all.Wait()
-	places := make(chan struct{}, attemptsMax)
+	underWayMax := attemptsMax
+	if kind != plainDebit {
+		underWayMax = rate * int(lineTimeMax.Seconds())
+	}
+	places := make(chan struct{}, underWayMax)
 	first := time.Since(t.began)
 	for i := 0; ; i++ {
-		a := attempt{at: first + time.Duration(i)*time.Second/time.Duration(rate)}
+		a := attempt{kind: kind, at: first + time.Duration(i)*time.Second/time.Duration(rate)}
 		time.Sleep(a.at - time.Since(t.began)) // does not yield when it is late, so that a rush keeps its rate
-		if a.at >= length || ctx.Err() != nil {
+		if a.at >= until || ctx.Err() != nil {
 			return
 		}
-		ready := slices.DeleteFunc(slices.Clone(t.nodes), func(n *sickNode) bool { return !n.saysReady.Load() })
+		ready := t.readyNodes()
 		a.noneReady = len(ready) == 0
-		if a.noneReady || len(places) == attemptsMax {
+		if a.noneReady || len(places) == cap(places) {
 			t.record(a)
 			continue
 		}
 		places <- struct{}{}
 		all.Go(func() {
-			via := ready[i%len(ready)].number - 1
-			mandate := mandateAt(via)
-			a.settled = mandate != "" && t.debit(ctx, via, mandate, t.newKey()).Status.Status == settled
+			a.settled, a.waited = pay(ctx, ready[i%len(ready)].number-1)
 			t.record(a)
 			<-places
 		})
 	}
+}
+
+func (t *trial) readyNodes() []*sickNode {
+	return slices.DeleteFunc(slices.Clone(t.nodes), func(n *sickNode) bool { return !n.saysReady.Load() })
 }
 
 func (t *trial) record(a attempt) {
@@ -113,22 +121,78 @@ func (t *trial) record(a attempt) {
 
 func (t *trial) newKey() string { return fmt.Sprintf("%s-%d", t.load.name, t.load.begun.Add(1)) }
 
-// link returns the mandate of a further customer; "": it has failed.
-func (t *trial) link(via int) string {
-	at := &t.load.endpoints[via]
-	m, err := at.partner.CreateMandate(mandateTerms(generousLimit, false), t.newKey())
-	if err != nil || m.Link == "" {
-		return ""
+func (t *trial) debitAny(ctx context.Context, via int) (paid bool, waited time.Duration) {
+	return t.debitSettles(ctx, via, t.mandates[t.load.rng.IntN(len(t.mandates))]), 0
+}
+
+func (t *trial) linkAndDebit(ctx context.Context, via int) (paid bool, waited time.Duration) {
+	mandate, waited := t.link(ctx, via)
+	if ready := t.readyNodes(); waited > 0 && len(ready) > 0 { // the first node may have failed meanwhile
+		via = ready[via%len(ready)].number - 1
 	}
-	browser, err := at.site.NewCustomer(at.node.demo.Customers[t.load.clients.Add(1)%customers])
-	if err != nil {
-		return ""
+	return t.debitSettles(ctx, via, mandate), waited
+}
+
+func (t *trial) debitSettles(ctx context.Context, via int, mandate string) bool {
+	return mandate != "" && t.debit(ctx, via, mandate, t.newKey()).Status.Status == settled
+}
+
+// link returns the mandate of a further customer; "": it has failed.
+func (t *trial) link(ctx context.Context, via int) (mandate string, waited time.Duration) {
+	m, err := t.load.endpoints[via].partner.CreateMandate(mandateTerms(generousLimit, false), t.newKey())
+	if err != nil || m.Link == "" {
+		return "", 0
+	}
+	browser, address, waited := t.awaitTurn(ctx, via, m.Link)
+	if browser == nil {
+		return "", waited
 	}
 	browser.Inbox = t.load.inboxes.Texts
-	if told, err := browser.Consent(at.address(m.Link)); err != nil || told != flow.ToldSettled {
-		return ""
+	if told, err := browser.Consent(address); err != nil || told != flow.ToldSettled {
+		return "", waited
 	}
-	return m.MandateID
+	return m.MandateID, waited
+}
+
+// awaitTurn opens a link, and follows the waiting page as long as it is shown. Like that page behind a balancer, it goes on at any
+// ready node, also after a failed poll. It returns a customer, or nil if the link did not open, and the link at the last node.
+func (t *trial) awaitTurn(ctx context.Context, via int, link string) (browser *flow.Customer, address string, waited time.Duration) {
+	came := time.Now()
+	next := link
+	for looks := 0; time.Since(came) < lineTimeMax; looks++ {
+		at := &t.load.endpoints[via]
+		page, err := at.open(next)
+		pause := time.Second
+		switch {
+		case err != nil && looks == 0:
+			return nil, "", 0
+		case err != nil:
+		case leadsTo(page.Again, "wait"):
+			next = page.Again
+			pause = page.In
+		default:
+			// Chosen only now, so that nobody has two turns at once, and one session ends the other.
+			browser, _ = at.site.NewCustomer(at.node.demo.Customers[t.load.clients.Add(1)%customers])
+			return browser, at.address(link), waited
+		}
+		if !harness.Sleep(ctx, pause) {
+			break
+		}
+		waited = time.Since(came)
+		if ready := t.readyNodes(); len(ready) > 0 {
+			via = ready[t.load.rng.IntN(len(ready))].number - 1
+		}
+	}
+	return nil, "", waited
+}
+
+// open loads a page in a browser without cookies.
+func (d *endpoint) open(link string) (*flow.Page, error) {
+	browser, err := d.site.NewCustomer(d.node.demo.Customers[0])
+	if err != nil {
+		return nil, err
+	}
+	return browser.Open(d.address(link))
 }
 
 // debit returns the last answer to a debit. It polls one that is not final for up to callTimeout.
