@@ -128,14 +128,14 @@ func (m *metrics) gate(n *Node) {
 		}
 	}
 	moves := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "netbank_gate_limit_moves_total", Help: "Changes of the limit that the gate expects to be best, by reason.",
+		Name: "netbank_gate_limit_moves_total", Help: "Changes of the number of seats that the gate expects to be best, by reason.",
 	}, []string{"reason"})
 	m.add(moves)
 	for reason := range gate.LimitReason(gate.LimitReasons) {
 		m.limitMoves[reason] = moves.WithLabelValues(reason.String())
 	}
-	m.value("netbank_gate_seats", "Calls inside the core now, including those of the resolver.", n.whileLeading(func() float64 { return float64(n.gateSnapshot.Load().Taken) }))
-	m.value("netbank_gate_limit", "The most calls that may be inside the core at once, not including those of the resolver.", n.whileLeading(func() float64 { return float64(n.gateSnapshot.Load().Limit) }))
+	m.value("netbank_gate_seats", "Seats in use, each by one call to the core, including those of the resolver.", n.whileLeading(func() float64 { return float64(n.gateSnapshot.Load().Taken) }))
+	m.value("netbank_gate_limit", "The number of seats, not including those of the resolver.", n.whileLeading(func() float64 { return float64(n.gateSnapshot.Load().Limit) }))
 	for class := range gate.Class(gate.Classes) {
 		m.add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "netbank_gate_queued", Help: "Calls that wait for a seat, by class.", ConstLabels: prometheus.Labels{"class": class.String()},
@@ -220,7 +220,7 @@ func (m *metrics) streamsOf(n *Node) {
 }
 
 func (m *metrics) line(n *Node) {
-	m.flag("netbank_line_closed", "1 if new customers must wait in line, else 0.", func() bool { return n.Line().Closed })
+	m.flag("netbank_line_closed", "1 if the line is active, so that new customers must wait, else 0.", func() bool { return n.Line().Closed })
 	m.value("netbank_line_waiting", "Customers waiting in line.", func() float64 { return float64(n.Line().Waiting) })
 	m.value("netbank_line_there", "Customers waiting in line who have looked at their place lately, as far as the leader knows.", n.whileLeading(func() float64 { return n.roomSnapshot.Load().There }))
 	m.value("netbank_line_pace", "Customers admitted from the line per second, smoothed.", func() float64 { return n.Line().Pace.PerSecond })

@@ -243,7 +243,7 @@ func (r *Result) wordsSection() section {
 	}{
 		{peak, term{"goodput", "The amount of work completed in time per second. Work that is completed too late helps nobody and does not count."}},
 		{peak, term{"SLO", "Service-level objective: the time within which an answer must come, counted from the intended start."}},
-		{peak, term{"the core’s peak", "The highest rate that the bank’s core system can reach. It reaches it with a certain number of calls inside. With many more it gets slower, and can collapse."}},
+		{peak, term{"the core’s peak", "The highest rate that the bank’s core system can reach. It reaches it with a certain number of seats in use. With many more it gets slower, and can collapse."}},
 		{peak, term{"admission control", "The core gets only as many payments as it can handle in time. All other customers are told so at once, before anything is charged."}},
 		{open, term{"open loop", "Requests come by a schedule, whether or not earlier ones were answered. This is how customers behave."}},
 		{closed, term{"closed loop", "Each connection sends its next request when the last one was answered. This measures the highest rate, but hides stalls, because a server that stalls gets fewer requests."}},

@@ -88,7 +88,7 @@ func (b *bench) peersOverload(ctx context.Context) error {
 		b.peersHeadlines(multiple)
 	}
 	b.rushHeadlines(slices.Max(b.Multiples))
-	b.note("netbank knows only a ceiling of %d calls. Its new customers wait in a line; those of a proxy sign in, and are refused when they confirm.", b.CoreSeats)
+	b.note("netbank knows only a ceiling of %d seats. Its new customers wait in a line; those of a proxy sign in, and are refused when they confirm.", b.CoreSeats)
 	for _, f := range b.Fronts {
 		b.noteFront(&f)
 	}

@@ -92,7 +92,7 @@ func (b *bench) coreWeather(ctx context.Context) error {
 	for _, f := range b.Fronts {
 		b.note("Behind %s, the bank recovered as follows: %s.", f.Name, backInWords(back[f.Name]))
 	}
-	b.note("The core is simulated and speaks ISO 8583 over TCP. Its model is %s. The bank may have at most %d calls inside and finds the best number by itself.", b.CoreModel, b.CoreSeats)
+	b.note("The core is simulated and speaks ISO 8583 over TCP. Its model is %s. The bank has a ceiling of %d seats and finds the best number by itself.", b.CoreModel, b.CoreSeats)
 	b.note("The bank has recovered at the start of the first %v in which %.0f %% of the core's current capacity was confirmed in time. This partly depends on chance, because a core with the model %s handles few payments per second.", backOver, 100*backShare, b.CoreModel)
 	b.leftOut("A partner who sends twenty times as many debits as usual. The simulation in virtual time includes this, but here there are no express debits.", "The waiting line, and losses in the network.")
 	return nil

@@ -35,7 +35,7 @@ func Rushes() []Scenario {
 		s.Think, s.Pages, s.rush.step = s.Think-time.Duration(pages)*s.Think/3, s.Pages-pages, rate
 		return s
 	}
-	stated := base("rush-stated", "a stated core of 75 a second, at 10 times", 75, 750)
+	stated := base("rush-stated", "a stated capacity of 75 a second, at 10 times", 75, 750)
 
 	unstated := base("rush-unstated", "the same unstated, after a minute at a tenth of it", 75, 750)
 	unstated.Stated, unstated.Surges, unstated.rush.from = 0, []Surge{{Until: time.Minute, Factor: 0.01}}, 95*time.Second

@@ -297,7 +297,7 @@ var catalogue = map[Cause]entry{
 	},
 	AtCeiling: {
 		translated{"netbank's own ceiling holds payments back", "netbank 自身的并发上限限制了付款"},
-		translated{"Calls inside the core are at netbank's ceiling of {count}, and the core may have room for more.", "核心系统的并发调用已达 netbank 的上限 {count}，核心系统可能仍有余量。"},
+		translated{"The number of seats is at netbank's ceiling of {count}, and the core may have room for more.", "并发数已达 netbank 的上限 {count}，核心系统可能仍有余量。"},
 		translated{"Nothing is broken.", "系统没有故障。"},
 		translated{"More nodes: all share one ceiling.", "增加节点：所有节点共用同一上限。"},
 	},

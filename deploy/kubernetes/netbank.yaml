@@ -3,7 +3,7 @@
 bank-name: Example Bank
 core-addr: core.bank.example:8583
 core-pin: /core/core.pem
-# The number of calls at once follows the core's capacity: netbank policy set --core-capacity.
+# The ceiling on seats (calls to the core at a time) follows the core's capacity: netbank policy set --core-capacity.
 core-seats-auto: true
 fair-line: true
 # After a restore, take no new payment before the bank is reconciled: it may have been paid already.

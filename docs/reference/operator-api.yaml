@@ -235,7 +235,7 @@ paths:
   /api/v1/scale/{lever}:
     post:
       operationId: setTarget
-      summary: Set the target number of workers, or the level, which is how many calls may be inside the core at once. The call is refused if somebody else has changed the value since its fence was read; repeated with the same fence, it changes nothing.
+      summary: Set the target number of workers, or the level, which chooses the ceiling on seats (a seat is one call to the core at a time). The call is refused if somebody else has changed the value since its fence was read; repeated with the same fence, it changes nothing.
       parameters: [{$ref: '#/components/parameters/Lever'}, {$ref: '#/components/parameters/DryRun'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/TargetRequest'}}}}
       responses: &policyOrTarget
@@ -1608,11 +1608,11 @@ components:
         version: {type: integer, description: "Must be sent with a change. 0: never changed, the coordinators' flags apply."}
         shares: {$ref: '#/components/schemas/Shares'}
         weights: {$ref: '#/components/schemas/Weights'}
-        seats: {type: integer, description: "The most calls inside the core at once, at level normal; 0 while they follow from the stated capacity."}
+        seats: {type: integer, description: "The ceiling on seats at level normal; 0 while it follows from the stated capacity."}
         seatsDerived: {type: integer, description: "The ceiling at level normal while seats is 0."}
         seatsMax: {type: integer, description: "The highest possible value."}
         closed: {$ref: '#/components/schemas/ClosedClasses'}
-        redirectShare: {type: number, minimum: 0.05, maximum: 0.95, description: "The part of the core's capacity that redirect customers get during a rush of express debits; 0.5 until it is set."}
+        redirectShare: {type: number, minimum: 0.05, maximum: 0.95, description: "The part of the core's capacity that redirect customers get during a rush of debits; 0.5 until it is set."}
         lineWaitMaxSeconds: {type: integer, description: "Newcomers get no place in the line if they would wait for longer. Missing unless it is set."}
         providerRate: {type: integer, minimum: 1, maximum: 100000, description: "Sign-ins a second that the identity provider can spare, as stated by an operator. Absent if it is not stated."}
         coreCapacity: {type: integer, minimum: 1, maximum: 1000000, description: "Payments a second that the core can do, as stated by an operator. Absent if it is not stated."}
@@ -1667,7 +1667,7 @@ components:
       properties:
         policy: {$ref: '#/components/schemas/Policy'}
         level: *levelName
-        seats: {type: integer, description: "The most calls inside the core at that level."}
+        seats: {type: integer, description: "The ceiling on seats at that level."}
         workers: {type: integer}
         advice: *planAdvice
     Activation:
@@ -1800,7 +1800,7 @@ components:
         leading: {type: boolean}
         workers: {$ref: '#/components/schemas/Lever'}
         level: {$ref: '#/components/schemas/Lever'}
-        ceilings: {type: array, minItems: 3, maxItems: 3, items: {type: integer}, description: "The most calls inside the core at the levels normal, reserve and emergency."}
+        ceilings: {type: array, minItems: 3, maxItems: 3, items: {type: integer}, description: "The ceilings on seats at the levels normal, reserve and emergency."}
         approval: {type: boolean, description: "Every request needs a second operator."}
         provider: {$ref: '#/components/schemas/Provider'}
         balancers: {type: string, description: "Why a balancer does not have the list of workers. Missing: nothing is known to be wrong."}
@@ -2821,7 +2821,7 @@ components:
         failed: {type: integer}
         declined: {type: integer}
         latencyMillis: {type: integer}
-        limit: {type: integer, description: "The concurrency limit."}
+        limit: {type: integer, description: "The number of seats."}
         line: {type: integer, description: "Customers in line."}
         queue: {type: integer, description: "Confirmations that wait for a seat. Missing if none does, and in minutes."}
         queueMillis: {type: integer, description: "How long the next one is expected to wait. Missing likewise."}
@@ -2857,9 +2857,9 @@ components:
         term: {type: integer}
         applied: {type: integer}
         stamp: {type: string, format: date-time, description: "The journal's time."}
-        seats: {type: integer, description: "Calls inside the core."}
-        limit: {type: integer}
-        limitReason: {type: string, description: "Why the limit has last moved, such as throughput or delay. Missing if the limit is fixed."}
+        seats: {type: integer, description: "Seats in use."}
+        limit: {type: integer, description: "The number of seats."}
+        limitReason: {type: string, description: "Why the number of seats has last changed, such as throughput or delay. Missing if it is fixed."}
         stalled: {type: boolean}
         open: {type: integer, description: "Payments not yet final."}
         inDoubt: {type: integer}
@@ -2966,7 +2966,7 @@ components:
             properties:
               class: {type: string}
               queued: {type: integer}
-              inside: {type: integer}
+              inside: {type: integer, description: "Seats in use."}
               refused: {type: string}
               waitMillis: {type: integer, description: "How long a call that comes now is expected to wait for its seat. Missing: not at all, or not known."}
         line:
@@ -2975,18 +2975,18 @@ components:
           additionalProperties: false
           required: [closed, waiting, perSecond, waits]
           properties:
-            closed: {type: boolean, description: "New customers must wait."}
+            closed: {type: boolean, description: "The line is active: new customers must wait."}
             waiting: {type: integer, description: "Customers in line."}
             there: {type: integer, description: "Those of them who have looked at their place lately; only if the leader can be asked, and missing while it does not know."}
-            watermark: {type: string, format: date-time, description: "Everybody who came earlier has been called; only while the line is closed."}
+            watermark: {type: string, format: date-time, description: "Everybody who came earlier has been called; only while the line is active."}
             perSecond: {type: number, description: "Customers admitted, recent mean."}
             carried: {type: number, description: "Capacity in customers a second; only if the leader can be asked."}
             noShows: {type: number, description: "Share of customers called who do not come; only if the leader can be asked."}
             fair: {type: boolean, description: "--fair-line is in force."}
-            waitMaxSeconds: {type: integer, description: "The longest wait for which newcomers may join; only if it is set and the line is closed."}
+            waitMaxSeconds: {type: integer, description: "The longest wait for which newcomers may join; only if it is set and the line is active."}
             lanes:
               type: array
-              description: The 16 longest lanes, and then all others as one entry without a partner; only while a fair line is closed.
+              description: The 16 longest lanes, and then all others as one entry without a partner; only while a fair line is active.
               items:
                 type: object
                 additionalProperties: false

@@ -562,8 +562,8 @@ func TestPageOfAWorkerShowsNoGateAndNoJournal(t *testing.T) {
 			}
 		}
 	}
-	f("leader", "0 of at most 0 are inside the core")
-	f("follower", "Unfinished", "of at most 0", "Inside")
+	f("leader", "Seats in use: 0 of 0")
+	f("follower", "Unfinished", "0 of 0", "Seats in use")
 	f("worker", "Only the leader knows", "of at most", "Unfinished", "entry", "term")
 }
 

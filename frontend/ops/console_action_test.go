@@ -105,7 +105,7 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 	f(a.ann, "scale-out?more=3", "sale on 11 November", "Workers 2 5 Duration until it is changed 2 hours, then 2", "工作节点数 2 5")
 	f(a.ann, "scale-in?fewer=2&approval=yes", "it's over", "After approval Workers 5 3", "复核通过后 工作节点数 5 3")
 	f(a.bob, "approve-scale?setting=workers", "agreed", "Workers 5 3", `申请人：certificate "ann"；原因：it's over`)
-	f(a.ann, "level?level=reserve&for=30m", "双十一", "normal (at most 64 calls) reserve (at most 96 calls)", "常规（最多 64 个调用） 备用（最多 96 个调用）")
+	f(a.ann, "level?level=reserve&for=30m", "双十一", "normal (at most 64 seats) reserve (at most 96 seats)", "常规（并发上限 64） 备用（并发上限 96）")
 	f(a.ann, "close-class?class=inquiry", "--slow core", "Balance inquiries open closed", "余额查询 开放 已关闭")
 	f(a.ann, "open-class?class=inquiry", "<b>$HOME</b> `x` \"y\"", "Balance inquiries closed open", "余额查询 已关闭 开放")
 	f(a.ann, "activate-plan?plan=maintenance&for=1h&approval=yes", "core", "Confirmations of payments open closed", "付款确认 开放 已关闭")

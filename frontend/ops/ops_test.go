@@ -344,7 +344,7 @@ func TestWhatAnOperatorHasClosedIsToldWithTheWayToOpenIt(t *testing.T) {
 // Each reason has another remedy: a core that cannot be reached has no use for a higher limit.
 func TestRefusedConfirmationsHaveTheRemedyOfTheirReason(t *testing.T) {
 	for reason, want := range map[gate.Reason]string{
-		gate.TooLate: "raise the limit if the core has room", gate.Stalled: "The core has stopped answering", gate.Breaker: "There is no connection to the core",
+		gate.TooLate: "raise the ceiling if the core has room", gate.Stalled: "The core has stopped answering", gate.Breaker: "There is no connection to the core",
 	} {
 		page := html.UnescapeString(send(newPort(t, &fakeBank{refused: map[gate.Class]gate.Reason{gate.Confirm: reason}}), "GET", "/", "", "").Body.String())
 		if !strings.Contains(page, want) || reason != gate.TooLate && strings.Contains(page, "raise the limit") {

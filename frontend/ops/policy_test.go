@@ -49,7 +49,7 @@ func TestAPolicyIsSetAsAWholeAndUnderAFence(t *testing.T) {
 	const first = `{"fence":0,"shares":{"express":0.2,"sign-in":0.05},"weights":{"7":3,"12":0.5,"3":1},"seats":48,"closed":["inquiry","confirm"],"reason":"the 11th"}`
 	said := post(t, h, "/api/v1/policy?dryRun=1", first, 200)
 	for _, want := range []string{
-		"express is guaranteed 20 % of the seats instead of 10 %", "at most 48 calls are inside the core at the normal level instead of 64", "inquiry is closed", "Pages show no balances.",
+		"express is guaranteed 20 % of the seats instead of 10 %", "the ceiling at level normal is 48 seats instead of 64", "inquiry is closed", "Pages show no balances.",
 		"partner 7 has weight 3 instead of 1", "partner 12 has weight 0.5 instead of 1", "until the payment expires",
 	} {
 		if !strings.Contains(said, want) {
@@ -128,7 +128,7 @@ func TestTheRedirectShareStaysIfARequestLeavesItOut(t *testing.T) {
 		}
 	}
 	f(`"shares":{"express":0.2},"redirectShare":0.5`, "express is guaranteed 20 %", 0.5, journal.Version)
-	f(`"shares":{"express":0.2},"redirectShare":0.3`, "redirect customers get 30 % of the core in a rush of express debits instead of 50 %", 0.3, journal.VersionMandates)
+	f(`"shares":{"express":0.2},"redirectShare":0.3`, "redirect customers get 30 % of the core in a rush of debits instead of 50 %", 0.3, journal.VersionMandates)
 	f(`"shares":{"express":0.1}`, "express is guaranteed 10 %", 0.3, journal.Version)
 	f(`"shares":{"express":0.8}`, "redirect customers get only the other 20 %", 0.3, journal.Version)
 }
@@ -148,9 +148,9 @@ func TestTheStatedCapacityStaysIfARequestLeavesItOut(t *testing.T) {
 			t.Errorf("%s: the capacity is %d, the command needs version %d: %s", field, now.CoreCapacity, journal.KindSince(last), detail)
 		}
 	}
-	f(63, `"coreCapacity":0,`, "at most 63 calls", 0, journal.Version)
+	f(63, `"coreCapacity":0,`, "is 63 seats", 0, journal.Version)
 	f(63, `"coreCapacity":800,`, "stated as 800 payments a second instead of measured", 800, journal.VersionStatistics)
-	f(62, ``, "at most 62 calls", 800, journal.Version)
+	f(62, ``, "is 62 seats", 800, journal.Version)
 	f(62, `"coreCapacity":900,`, "stated as 900 payments a second instead of 800", 900, journal.VersionStatistics)
 	f(62, `"coreCapacity":0,`, "measured instead of stated as 900", 0, journal.VersionStatistics)
 }

@@ -346,7 +346,7 @@ func TestANewLeaderTakesRequestsBeforeTheProviderHasAnswered(t *testing.T) {
 func TestALevelIsMovedAlsoWhereANodeRunsAlone(t *testing.T) {
 	d := newFakeSettings()
 	h := changedPort(t, io.Discard, &fakeBank{}, nil, func(cfg *Config) { cfg.Cluster, cfg.Levers = nil, d })
-	if said := post(t, h, "/api/v1/scale/level?dryRun=1", `{"fence":0,"value":2,"forSeconds":60,"reason":"x"}`, 200); !strings.Contains(said, "At most 96 calls (emergency) may be inside the core at once, instead of 64 (normal)") {
+	if said := post(t, h, "/api/v1/scale/level?dryRun=1", `{"fence":0,"value":2,"forSeconds":60,"reason":"x"}`, 200); !strings.Contains(said, "The ceiling becomes 96 seats (emergency), instead of 64 (normal)") {
 		t.Error(said)
 	}
 	post(t, h, "/api/v1/scale/level", `{"fence":0,"value":2,"forSeconds":60,"reason":"x"}`, 200)

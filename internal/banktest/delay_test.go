@@ -23,7 +23,7 @@ func TestDelayedCore_DebitsGetThroughAndTheBankSaysWhy(t *testing.T) {
 		for i := range 20 {
 			mandates = append(mandates, b.Link(b.Customer(i), fmt.Sprint(i)))
 		}
-		b.Operate(0, []string{"status"}, "reason of its last move: start")
+		b.Operate(0, []string{"status"}, "reason of their last change: start")
 
 		var debits sync.WaitGroup
 		var failed atomic.Int32
@@ -50,7 +50,7 @@ func TestDelayedCore_DebitsGetThroughAndTheBankSaysWhy(t *testing.T) {
 		}
 		log, err := os.ReadFile(b.LogFile("bank"))
 		must(m, err)
-		if !regexp.MustCompile(`the concurrency limit has moved.*reason\W+delay`).Match(log) {
+		if !regexp.MustCompile(`the number of seats has changed.*reason\W+delay`).Match(log) {
 			m.Errorf("no move is logged for the delay:\n%s", log)
 		}
 	})

@@ -19,13 +19,13 @@ func TestApprovals_MoreSeatsOrCapacityAreARequest(t *testing.T) {
 		bob(0, "policy set --close inquiry", "Done.")
 		bob(1, "approvals approve 3", "outdated by a later act of bob") // it would open the class again
 		ann(0, "policy set --seats 80 --weight 2=3 --share express=0.2 --redirect-share 0.3 --open inquiry", "approve 4")
-		shows("at most 40 calls")
-		bob(0, "approvals approve 4", "at most 80 calls", "weight 3")
-		shows("at most 80 calls")
+		shows("a ceiling of 40 ")
+		bob(0, "approvals approve 4", "is 80 seats", "weight 3")
+		shows("a ceiling of 80 ")
 
 		ann(0, "policy set --seats 0", "approve 5")
 		b.Restore(b.Backup())
 		bob(1, "approvals approve 5")
-		shows("at most 80 calls")
+		shows("a ceiling of 80 ")
 	})
 }

@@ -402,7 +402,7 @@ func TestPolicySetSendsTheWholeUnderTheVersionThatWasSeen(t *testing.T) {
 	f(64, "", "--close=inquiry", "--open=inquiry")
 	f(64, "")
 	code, out, _ := newNode(t, 200, now).try(t, "", false, "policy", "show")
-	for _, want := range []string{"at most 64 calls", "express   10.0 %", "guaranteed, closed", "partner   7        weight 3", "customers get 50 % of the core"} {
+	for _, want := range []string{"a ceiling of 64 ", "express   10.0 %", "guaranteed, closed", "partner   7        weight 3", "customers get 50 % of the core"} {
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("%d, lacks %q:\n%s", code, want, out)
 		}
@@ -414,7 +414,7 @@ func TestStatusPrintsTheDiskAndWhereTheLineStands(t *testing.T) {
 	at := time.Date(2010, 11, 11, 2, 0, 0, 0, time.UTC)
 	v := ops.Status{Ready: true, Verdict: "Payments are getting through", Role: "leader", Disk: &ops.DiskStatus{FreeBytes: 5 << 30}, Line: &ops.LineStatus{Closed: true, Waiting: 1042, There: &there, Watermark: &at, PerSecond: 2.5, Carried: &carried, Waits: ops.Waits{Inside: 9, Later: 1}}}
 	code, out, _ := newNode(t, 200, v).try(t, "", false, "status")
-	for _, want := range []string{"disk      5,120 MB free", "archive   none", "line      1042 waiting (830 still there), 2.5 admitted a second; everybody who came before 2010-11-11T10:00:00+08:00 has been called; capacity 2.75 customers a second", "9 of 10 customers waited as long as the page had said (0 shorter, 1 longer)"} {
+	for _, want := range []string{"disk      5,120 MB free", "archive   none", "line      active: 1042 waiting (830 still there), 2.5 admitted a second; everybody who came before 2010-11-11T10:00:00+08:00 has been called; capacity 2.75 customers a second", "9 of 10 customers waited as long as the page had said (0 shorter, 1 longer)"} {
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("%d, lacks %q:\n%s", code, want, out)
 		}

@@ -65,9 +65,9 @@ func (t *terminal) printPolicy(p *ops.Policy) {
 	} else {
 		t.say("policy    version %d, set at %s by %s: %s", p.Version, local(*p.At), p.Operator, p.Reason)
 	}
-	t.say("seats     at most %d calls inside the core at level normal; can be set to 1 to %d", max(p.Seats, p.SeatsDerived), p.SeatsMax)
+	t.say("seats     a ceiling of %d at level normal; can be set to 1 to %d", max(p.Seats, p.SeatsDerived), p.SeatsMax)
 	if p.SeatsDerived > 0 {
-		t.say("          they follow from the stated capacity and the core's unloaded latency, and may be passed while its answers are delayed")
+		t.say("          it follows from the stated capacity and the core's unloaded latency, and may be passed while its answers are delayed")
 	}
 	if p.CoreCapacity > 0 {
 		t.say("capacity  the core can do %d payments a second, as stated by an operator", p.CoreCapacity)
@@ -82,7 +82,7 @@ func (t *terminal) printPolicy(p *ops.Policy) {
 		t.say("class     %-8s %5.1f %% of the seats guaranteed%s", class, 100*p.Shares[class], state)
 	}
 	if p.RedirectShare > 0 {
-		t.say("redirect  customers get %.3g %% of the core in a rush of express debits; what either leaves is lent", 100*p.RedirectShare)
+		t.say("redirect  customers get %.3g %% of the core in a rush of debits; what either leaves is lent", 100*p.RedirectShare)
 	}
 	if p.LineWaitMaxSeconds > 0 {
 		t.say("line      newcomers get no place if they would wait for more than %d s", p.LineWaitMaxSeconds)
@@ -102,8 +102,8 @@ type policySet struct {
 	changeCommand
 	Share         []string `help:"CLASS=SHARE: guarantee the class this share of the seats, 0 to 1; all shares together at most 0.9. Can be repeated." placeholder:"CLASS=SHARE"`
 	Weight        []string `help:"PARTNER=WEIGHT: the partner's share of the seats, and of a fair line's turns, relative to other partners, 0.01 to 100; the default is 1. Can be repeated." placeholder:"PARTNER=WEIGHT"`
-	Seats         *int     `help:"Maximum concurrent calls to the core while the level is normal. With --core-seats-auto on the nodes, 0 lets them follow from the capacity again."`
-	RedirectShare *float64 `help:"Share of the core that customers who come by redirect get during a rush of express debits, 0.05 to 0.95; 0.5 until it is set."`
+	Seats         *int     `help:"Ceiling on seats while the level is normal. A seat is one call to the core at a time. With --core-seats-auto on the nodes, 0 lets the ceiling follow from the capacity again."`
+	RedirectShare *float64 `help:"Share of the core that customers who come by redirect get during a rush of debits, 0.05 to 0.95; 0.5 until it is set."`
 	CoreCapacity  *int     `help:"Payments a second that the core can do. The waiting room and campaigns plan with it; 0 clears it, and the capacity is measured."`
 	Close         []string `help:"Refuse this class: confirm, express, sign-in or inquiry. Can be repeated." placeholder:"CLASS"`
 	Open          []string `help:"Accept this class again. Can be repeated." placeholder:"CLASS"`

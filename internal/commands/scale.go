@@ -32,7 +32,7 @@ const targetSet = "The target is set."
 type scaleCommand struct {
 	Out     scaleOut     `cmd:"" help:"Add workers."`
 	In      scaleIn      `cmd:"" help:"Remove workers, without failing a request."`
-	Level   scaleLevel   `cmd:"" help:"Set the limit of concurrent calls to the core: normal, reserve or emergency."`
+	Level   scaleLevel   `cmd:"" help:"Choose the ceiling on seats (calls to the core at a time): normal, reserve or emergency."`
 	Approve scaleApprove `cmd:"" hidden:"" help:"Approve another operator's request."`
 	Status  scaleStatus  `cmd:"" help:"Show the target, how many workers run, and the bottleneck."`
 }
@@ -333,7 +333,7 @@ func (*scaleLevel) Help() string {
   netbank scale level reserve --reason "the core has room" --for 2h
   netbank scale level normal --reason "the sale is over"
 
-A level sets the most calls that may be inside the core at once. With --core-seats-auto the three numbers follow from the stated capacity;
+A level is a ceiling on seats. A seat is one call to the core at a time. With --core-seats-auto the three ceilings follow from the stated capacity;
 otherwise they are --core-seats, --core-seats-reserve and --core-seats-emergency. netbank may use fewer if the core works better with fewer.`
 }
 
@@ -436,7 +436,7 @@ func (t *terminal) printScale(s *ops.Scale, asked *operator) {
 	}
 	wish("workers", fmt.Sprint(s.Workers.Value), &s.Workers, fmt.Sprint(s.Workers.Base))
 	level := s.Level.Value
-	wish("level", fmt.Sprintf("%s: at most %d calls inside the core at once", ops.LevelName(level), s.Ceilings[min(level, 2)]), &s.Level, ops.LevelName(s.Level.Base))
+	wish("level", fmt.Sprintf("%s: at most %d seats", ops.LevelName(level), s.Ceilings[min(level, 2)]), &s.Level, ops.LevelName(s.Level.Base))
 	p := &s.Provider
 	switch {
 	case p.Name == "":

@@ -92,9 +92,9 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 		t.say("version   %s", v.Version)
 	}
 	if v.Role == "leader" || v.FiguresFrom != 0 {
-		t.say("gate      %d of %d seats taken", v.Seats, v.Limit)
+		t.say("gate      %d of %d seats in use", v.Seats, v.Limit)
 		if v.LimitReason != "" {
-			t.say("limit     reason of its last move: %s", v.LimitReason)
+			t.say("seats     reason of their last change: %s", v.LimitReason)
 		}
 		t.printQueue(v.Classes)
 	}
@@ -202,9 +202,9 @@ func (t *terminal) printLine(l *ops.LineStatus) {
 		carried = "; capacity " + pace
 	}
 	if l.Closed {
-		t.say("line      %d waiting%s, %.3g admitted a second; everybody who came before %s has been called%s", l.Waiting, l.Staying(), l.PerSecond, local(*l.Watermark), carried)
+		t.say("line      active: %d waiting%s, %.3g admitted a second; everybody who came before %s has been called%s", l.Waiting, l.Staying(), l.PerSecond, local(*l.Watermark), carried)
 	} else {
-		t.say("line      not needed: customers are served at once%s", carried)
+		t.say("line      inactive: customers are served at once%s", carried)
 	}
 	if l.Lanes != nil {
 		for _, lane := range *l.Lanes {

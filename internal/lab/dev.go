@@ -43,8 +43,8 @@ type Dev struct {
 	CoreAdmin     string `help:"Address of the core's admin port." default:"127.0.0.1:8584"`
 	OwnCore       bool   `help:"Start no core, because your own listens on --core-addr. See docs/core-wire.md."`
 	CoreModel     string `help:"How the simulated core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY." default:"ps"`
-	CoreSeats     int    `help:"The most calls that may be inside the core at once." default:"64"`
-	CoreSeatsAuto bool   `help:"Ignore --core-seats, and derive the seats from the stated capacity, as in a bank made by 'netbank init'."`
+	CoreSeats     int    `help:"Ceiling on the number of seats. A seat is one call to the core at a time." default:"64"`
+	CoreSeatsAuto bool   `help:"Ignore --core-seats, and derive the ceiling from the stated capacity, as in a bank made by 'netbank init'."`
 	NoCache       bool   `help:"Turn the nodes' session cache off."`
 	NoLine        bool   `help:"Refuse new customers when too many come, instead of letting them wait in line."`
 	NoLimits      bool   `help:"Set no limits of the bank at the first start, as for load tests."`

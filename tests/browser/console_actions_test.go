@@ -200,7 +200,7 @@ func (c *consoleLab) levelAndClasses(t *testing.T) {
 	o.inspect("action-level-form")
 	o.run(chromedp.SetValue(chromedp.CSS("#for"), "no-end"))
 	o.previews()
-	o.confirms("level", "常规（最多 64 个调用）", "back to normal")
+	o.confirms("level", "常规（并发上限 64）", "back to normal")
 	o.click("#back")
 	o.click(`a[href="/actions/close-class?class=inquiry"]`)
 	o.confirms("close-class", "余额查询 开放 已关闭", "核心系统变慢")

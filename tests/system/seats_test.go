@@ -97,7 +97,7 @@ func TestSeats_CarryAGrantOnceOnePaymentHasShownTheLatency(t *testing.T) {
 		b.Node.Kill()
 		b.Start()
 		b.carries(750)
-		b.change("scale level reserve", "At most 3412 calls", "instead of 2730")
+		b.change("scale level reserve", "becomes 3412 seats", "instead of 2730")
 	})
 }
 
@@ -112,7 +112,7 @@ func TestSeats_AnOperatorsCeilingHoldsAndIsNamed(t *testing.T) {
 		b.carries(750)
 		b.change("policy set --seats 0")
 		b.change("policy set --close inquiry")
-		b.says(0, "policy show", "at most 2730 calls", "they follow from")
+		b.says(0, "policy show", "a ceiling of 2730 ", "it follows from")
 	})
 }
 
@@ -121,7 +121,7 @@ func TestSeats_AConfiguredCeilingStays(t *testing.T) {
 		b.debit(1)
 		b.change("campaign grant "+b.announce().CampaignID+" --anew", "PARTIAL")
 		b.says(0, "campaign list", "seats carry only 80 a second", "may fill 64")
-		b.says(0, "policy show", "at most 64 calls", "1 to 64")
+		b.says(0, "policy show", "a ceiling of 64 ", "1 to 64")
 	}
 	t.Run("without the setting", func(t *testing.T) { withDistantCore(t, false, test) })
 	t.Run("beside the setting", func(t *testing.T) { withDistantCore(t, true, test, "--core-seats=64") })

@@ -206,7 +206,7 @@ func TestSeats_LateAnswersPassADerivedCeilingOnly(t *testing.T) {
 				if (refused < 120) != passes || refused > 375 {
 					b.T.Errorf("%d of 1500 debits were refused", refused)
 				}
-				b.says(0, "policy show", "at most 72 calls") // the stored latency is still that without load
+				b.says(0, "policy show", "a ceiling of 72 ") // the stored latency is still that without load
 			}, flags...)
 		})
 	}

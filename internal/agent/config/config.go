@@ -36,11 +36,11 @@ type Config struct {
 
 	CoreConnection
 	CoreCapacity   int    `help:"Payments a second that the core can do, for a bank that has no policy yet. It is stored in the journal once; after that only 'netbank policy set' changes it." group:"Core banking system:"`
-	CoreSeats      int    `help:"Maximum concurrent calls to the core (seats), 1 to 4096." default:"64" group:"Core banking system:"`
-	CoreSeatsAuto  bool   `help:"Derive the seats of all levels from the stated capacity (see 'netbank policy set') and the core's unloaded latency. A ceiling that you set, such as --core-seats, still holds. The same on every node." group:"Core banking system:"`
-	CoreReserve    int    `name:"core-seats-reserve" help:"Maximum concurrent calls to the core while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
-	CoreEmergency  int    `name:"core-seats-emergency" help:"Maximum concurrent calls to the core while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
-	CoreFixed      bool   `help:"Use --core-seats as a fixed concurrency limit. By default netbank measures at which concurrency the core works best, and allows no more." group:"Core banking system:"`
+	CoreSeats      int    `help:"Ceiling on the number of seats, 1 to 4096. A seat is one call to the core at a time." default:"64" group:"Core banking system:"`
+	CoreSeatsAuto  bool   `help:"Derive the ceilings of all levels from the stated capacity (see 'netbank policy set') and the core's unloaded latency. A ceiling that you set, such as --core-seats, still holds. The same on every node." group:"Core banking system:"`
+	CoreReserve    int    `name:"core-seats-reserve" help:"Ceiling on seats while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
+	CoreEmergency  int    `name:"core-seats-emergency" help:"Ceiling on seats while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
+	CoreFixed      bool   `help:"Use --core-seats as a fixed number of seats. By default netbank measures with how many seats the core works best, and allows no more." group:"Core banking system:"`
 	HoldPayments   bool   `help:"After a restore, also refuse new payments that customers confirm, until the hold ends, and let only files with 'netbank reconcile --count' end it. Otherwise an order that a partner repeats can be paid twice." group:"Core banking system:"`
 	ReferenceRange int    `help:"First character of this cluster's references at the core, 0 to 9. If several clusters use the same core, give each a different one. It can be raised, but never lowered." group:"Core banking system:"`
 	DrillCore      string `help:"For a node that was restored with --drill, which ignores the bank's core: host:port of 'netbank-lab core' on this machine. Default: a drill has no core." group:"Core banking system:" placeholder:"HOST:PORT"`

@@ -56,7 +56,7 @@ type Command struct {
 	CoreSpeed     float64       `help:"Multiply the speed of the core's model by this. 0: as defined by the scenario." group:"overload, peers-overload:"`
 	CoreModel     string        `help:"How the simulated core behaves: fixed:LATENCY, ps[:SIGMA,KAPPA] or servers:K. Default: as defined by the scenario."`
 	CoreSync      bool          `help:"Let the core write to disk before it answers. Without this flag only the bank uses the disk."`
-	CoreSeats     int           `help:"The most calls that may be inside the core at once. 0: as defined by the scenario."`
+	CoreSeats     int           `help:"Ceiling on the number of seats. A seat is one call to the core at a time. 0: as defined by the scenario."`
 	CoreFixed     bool          `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
 	Nodes         int           `help:"Number of coordinators: 1, 3 or 5. 0: as defined by the scenario." group:"throughput-express, whole-day, replicated, page-views, failover, rolling, scale-out, campaign:"`
 	Workers       int           `help:"Number of workers. 0: as defined by the scenario." group:"throughput-express, whole-day, replicated, page-views, failover, rolling, scale-out, campaign:"`

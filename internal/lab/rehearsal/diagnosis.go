@@ -132,7 +132,7 @@ func explain(steps []Step, shortFrom int, unloadedMillis float64) (cause Cause, 
 		}
 	}
 	if cause == Core && counts[Core] == 1 {
-		return Unknown, cannotTell + "The core was full in only one step, in which the bank may still have been raising its concurrency limit."
+		return Unknown, cannotTell + "The core was full in only one step, in which the bank may still have been adding seats."
 	}
 	return cause, evidence
 }

@@ -51,7 +51,8 @@ core-pin: core.pem
 {{if not .ReferenceRange}}# {{end}}reference-range: {{.ReferenceRange}}
 # After a restore, take no new payment before the bank is reconciled: it may have been paid already.
 hold-payments: true
-# The calls inside the core follow from its latency and from the capacity that you state with `netbank policy set`.
+# A seat is one call to the core at a time. The ceiling on seats follows from the core's latency and from
+# the capacity that you state with `netbank policy set`.
 core-seats-auto: true
 
 {{if and .Local (not .Standbys) -}}
