@@ -39,7 +39,8 @@ const (
 )
 
 // Timeouts of Raft. An election takes 0.5 to 1 s, and longer after one that has failed (elections.go). A leader that
-// cannot reach a quorum for 250 ms steps down.
+// cannot reach a quorum for 250 ms steps down. A longer heartbeat timeout is no cure for slow disks: heartbeats become rarer,
+// and new leaders lose their lease.
 const (
 	heartbeatTimeout   = 500 * time.Millisecond
 	electionTimeout    = 500 * time.Millisecond

@@ -16,7 +16,8 @@ import (
 const (
 	// EventReadersMax is how many requests for events a node answers at once.
 	EventReadersMax = 32
-	// EventsWaitMax is how long a request may wait for the next event.
+	// EventsWaitMax is how long a request may wait for the next event. With an endless response, readers could not tell a quiet
+	// bank from a dead node, and their token would be checked only once.
 	EventsWaitMax = 20 * time.Second
 
 	eventsPollEvery = 50 * time.Millisecond
