@@ -254,8 +254,8 @@ chaos: build ## inflict random faults on a running bank for SECONDS (120), and c
 chaos-sick: build ## give one node a fault that lasts for SECONDS (25), and check that payments go on: SICK=slow-disk@leader
 	bin/netbank-lab chaos --seconds $(or $(SECONDS),25) --sick $(or $(SICK),all) $(CHAOSFLAGS)
 
-hard-day: build ## give one bank steady payments and one lasting fault after the other, for SECONDS (3600); the chart goes to results/
-	bin/netbank-lab chaos --sick day --seconds $(or $(SECONDS),3600) --rate 100 --data-dir results/hard-day-$$(date +%s) $(CHAOSFLAGS)
+hard-day: build ## give one bank debits, customers, a sale and one lasting fault after the other, for SECONDS (3600); the chart goes to results/
+	bin/netbank-lab chaos --sick day --seconds $(or $(SECONDS),3600) --rate 25 --data-dir results/hard-day-$$(date +%s) $(CHAOSFLAGS)
 
 chaos-bugs: go-version ## plant bugs into copies of netbank, and show that chaos finds each: BUGS="ended-session"
 	GO=$(GO) internal/lab/chaos/planted $(BUGS)

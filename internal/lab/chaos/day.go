@@ -16,7 +16,7 @@ const (
 	// dayLengthMin leaves more than recoveryMax between a repair and the next fault.
 	dayLengthMin = 25 * time.Minute
 	atCore       = "core"
-	// The sale begins and ends with these faults, by their index. Its line lasts for about two more.
+	// The sale begins and ends with these faults, by their index. Its line lasts for some more.
 	saleFirstFault = 7
 	saleLastFault  = 9
 	// shortWait is the median wait in line that the hospital may have during the sale, and that the shop must exceed.
@@ -87,7 +87,8 @@ func (t *trial) runDay(ctx context.Context, length time.Duration) error {
 	all.Wait()
 	debits, pages := byChannel(t.attempts)
 	for _, c := range []channel{debits, pages} {
-		say("  %d of %d %s failed or were late", countFailed(c.attempts), len(c.attempts), c.name)
+		unpaid := slices.DeleteFunc(slices.Clone(c.attempts), func(a attempt) bool { return a.settled })
+		say("  %d of %d %s failed or were late; %d were not seen to settle", countFailed(c.attempts), len(c.attempts), c.name, len(unpaid))
 	}
 	return errors.Join(unsent, broken, judgeSale(length, t.attempts), drawDay(t.rig.dir, plan, t.attempts, used))
 }

@@ -81,7 +81,6 @@ func drawDay(dir string, plan []period, attempts []attempt, used []usage) error 
 	payments.X.Tick.Marker = names
 	shop := waitPanel("Median wait in line of the shop's newcomers, in seconds", shopPayment)
 	hospital := waitPanel("The same for the hospital", hospitalPayment)
-	hospital.Y.Max = max(hospital.Y.Max, shop.Y.Max)
 	panels := [][]*plot.Plot{{payments}, {settledPanel("Debits settled a second", debits)}, {shop}, {hospital}}
 	for k, r := range resources {
 		panels = append(panels, []*plot.Plot{panel(r.title, plan, len(used), func(i int) float64 { return used[i][k] })})

@@ -8,31 +8,38 @@ import (
 
 	"netbank/bench/audit"
 	"netbank/bench/flow"
+	"netbank/cluster/gate"
 	"netbank/frontend/ops"
 	"netbank/internal/lab"
 )
 
-// The customers of a day who pay on the pages, per second. Their hashes must fit two processors beside the bank.
+// The load and the core of a day. Rates are per second; the hashes must fit two processors beside the bank.
 const (
-	shopRate     = 8
-	saleRate     = 16 // more for the shop
-	hospitalRate = 2
-	// pagesCapacity is what the core's stated capacity leaves beside the debits: less than comes during the sale.
-	pagesCapacity      = 20
-	redirectPercentMin = 5 // that a policy may have
+	shopRate     = 8  // payments on the pages
+	hospitalRate = 2  // the same, for a second partner
+	saleExcess   = 8  // customers who come during the sale beyond what the core can serve
+	pagesRateMin = 20 // that the core can serve beside the debits
+	serverRate   = 25 // payments of each server of the simulated core
 )
+
+// debitRate is that of a day.
+func (c *Command) debitRate() int { return max(int(c.Rate), 1) }
+
+// dayServers returns the size of a day's core.
+func dayServers(debits int) int { return (debits + pagesRateMin + serverRate - 1) / serverRate }
 
 // pageStatuses has the audit's word for each certain answer of a page.
 var pageStatuses = map[flow.Told]string{flow.ToldSettled: settled, flow.ToldRejected: rejected, flow.ToldRefused: audit.Refused}
 
-// stateCapacity states a capacity with room for all debits, and for pagesCapacity.
+// stateCapacity tells the bank its core's capacity. The pages' share is less than the debits leave, so that the sale refuses no debit.
 func (t *trial) stateCapacity() error {
 	var now ops.Policy
 	if err := t.rig.operate(t.rig.nodes[0], http.MethodGet, "/api/v1/policy", nil, &now); err != nil {
 		return err
 	}
-	capacity := t.rate + pagesCapacity
-	share := float64(max(100*pagesCapacity/capacity, redirectPercentMin)) / 100
+	capacity := dayServers(t.rate) * serverRate
+	percent := 80 * (capacity - t.rate) / capacity
+	share := max(float64(percent)/100, gate.RedirectShareMin)
 	next := ops.PolicyRequest{Fence: now.Version, Shares: now.Shares, CoreCapacity: &capacity, RedirectShare: &share, Reason: "chaos"}
 	return t.rig.operate(t.rig.nodes[0], http.MethodPost, "/api/v1/policy", &next, nil)
 }
@@ -54,9 +61,10 @@ func (t *trial) sendCustomers(ctx context.Context, length time.Duration) error {
 	var all sync.WaitGroup
 	all.Go(func() { t.offer(ctx, length, shopRate, shopPayment, t.payOnPages(shop)) })
 	all.Go(func() { t.offer(ctx, length, hospitalRate, hospitalPayment, t.payOnPages(hospital)) })
+	spare := dayServers(t.rate)*serverRate - t.rate - linkRate - shopRate - hospitalRate
 	begins, ends := planSale(length)
 	if t.sleepUntil(ctx, begins) {
-		t.offer(ctx, ends, saleRate, shopPayment, t.payOnPages(shop))
+		t.offer(ctx, ends, spare+saleExcess, shopPayment, t.payOnPages(shop))
 	}
 	all.Wait()
 	return nil

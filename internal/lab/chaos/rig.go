@@ -101,6 +101,7 @@ func newRig(c *Command) (_ *rig, err error) {
 	if slices.Contains(c.Sick, string(hardDay)) {
 		r.dev.PasswordHash = "standard"
 		r.dev.Hospital = true
+		r.dev.CoreModel = fmt.Sprint("servers:", dayServers(c.debitRate()))
 	}
 	r.suspectAddr = take()
 	r.core = r.newNode("core", r.dev.CoreArgs())

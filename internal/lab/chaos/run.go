@@ -28,7 +28,7 @@ type Command struct {
 	Rate      float64         `help:"Customers who start to pay, per second." default:"25"`
 	Network   string          `help:"How network faults are made: links (proxies between the nodes) or namespaces (real packet loss; needs Linux, root and iproute2, and netem for delays)." enum:"links,namespaces" default:"links"`
 	Apart     []time.Duration `help:"How far each node is from a point in the middle, one way: 0,0,10ms is two nodes at one site and a third with 20 ms of round trip to them. Workers come last. Needs --network links."`
-	CoreModel string          `help:"How the core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY." default:"fixed:10ms"`
+	CoreModel string          `help:"How the core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY. --sick day chooses its own." default:"fixed:10ms"`
 	Rush      time.Duration   `help:"How long each rush lasts, in which confirmations queue for a slow core. They come 8 s apart. 0: none." default:"12s"`
 	Faults    string          `help:"Only these faults, separated by commas, or none. Default: all that this machine allows."`
 	Sick      []string        `help:"Instead of random faults, give a new bank one fault that lasts for --seconds (25 or more), for each case: FAULT[=TIME]@leader, @follower or @worker, or all. Faults: slow-disk, closed-in, closed-out, blocked-log, closed-log, slow-names, silent-names, wrong-clock, paused-slewed. With @all: paused-stepped, clocks-back. Controls, without @: slow-disks, rush. Or day: one bank takes --rate debits a second, and two partners' customers on the pages, through one fault after the other, and a chart is written to --data-dir." placeholder:"CASE"`

@@ -85,7 +85,7 @@ func (c *Command) runSick(ctx context.Context, cases []sickCase) error {
 func (t *trial) run(ctx context.Context, c *Command) (err error) {
 	t.rate = debitRate
 	if t.fault == hardDay {
-		t.rate = max(int(c.Rate), 1)
+		t.rate = c.debitRate()
 	}
 	if t.rig, err = newRig(c); err != nil {
 		return err
