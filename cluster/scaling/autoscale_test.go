@@ -59,7 +59,7 @@ func (owned) Free(context.Context) error {
 // It is asked before the target is committed: one that is committed and cannot be had would stand for hours.
 func TestAutomaticExpansionLeavesTheWorkersOfAnAutoscalerAlone(t *testing.T) {
 	as := &Autoscaler{config: AutoscalerConfig{Reconciler: NewReconciler(nil, owned{}, nil)}} // and no node to which a target could go
-	err := as.setTarget(t.Context(), &expansion.Move{From: 2, To: 4, Reason: "sign-in pool: 97 % busy"})
+	err := as.setTarget(t.Context(), &expansion.Move{From: 2, To: 4, Reason: "password checks: 97 % busy"})
 	if got, want := fmt.Sprint(err), "scaling: the workers belong to the autoscaler evening; delete it"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -105,7 +105,7 @@ func checkScaleContract(t *testing.T, c *contract, b *fakeBank) {
 	c.check(h, "POST", approve, "?dryRun=1", `{"number":1,"reason":"x"}`, 200)
 	c.check(h, "POST", approve, "", `{"number":1,"reason":"x"}`, 200)
 	c.check(h, "GET", "/api/v1/audit", "", "", 200)
-	d.auto.Max, d.found = 8, &expansion.Finding{Limit: expansion.LimitSignIn, Nodes: 2, Text: "sign-in pool: 96 % busy", Doing: "watches"}
+	d.auto.Max, d.found = 8, &expansion.Finding{Limit: expansion.LimitSignIn, Nodes: 2, Text: "password checks: 96 % busy", Doing: "watches"}
 	c.check(h, "GET", "/api/v1/scale", "", "", 200)
 	d.balancers = errors.New("traffic: HAProxy cannot be reached")
 	c.check(h, "GET", "/api/v1/scale", "", "", 200)
@@ -379,9 +379,9 @@ func TestTheBottleneckIsNamedAndWhetherMoreWorkersHelp(t *testing.T) {
 		}
 	}
 	core := &expansion.Finding{Limit: expansion.LimitCore, Text: "the core: calls wait for a seat", Doing: "off"}
-	signIn := &expansion.Finding{Limit: expansion.LimitSignIn, Text: "sign-in pool: 96 % busy on 2 of 2 nodes", Doing: "watches"}
+	signIn := &expansion.Finding{Limit: expansion.LimitSignIn, Text: "password checks: 96 % busy on 2 of 2 nodes", Doing: "watches"}
 	f(core, "the core: calls wait for a seat. More workers would not help.", "Bottleneck: the core: calls wait for a seat. More workers would not help.")
-	f(signIn, "sign-in pool: 96 % busy on 2 of 2 nodes. More workers help.", "Bottleneck: sign-in pool: 96 % busy on 2 of 2 nodes. More workers help.")
+	f(signIn, "password checks: 96 % busy on 2 of 2 nodes. More workers help.", "Bottleneck: password checks: 96 % busy on 2 of 2 nodes. More workers help.")
 	f(&expansion.Finding{Limit: expansion.LimitNone, Text: "nothing: all is quiet"}, "there is no bottleneck", "")
 	f(nil, "The bottleneck is not known yet", "")
 	d.balancers = errors.New("traffic: HAProxy cannot be reached")

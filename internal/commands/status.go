@@ -99,7 +99,7 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 		t.printQueue(v.Classes)
 	}
 	if v.Role != ops.RoleWorker {
-		t.say("journal   %d unfinished payments, %d of them in doubt; %d notifications to deliver", v.Open, v.InDoubt, v.Outbox)
+		t.say("journal   %d open payments, %d of them in doubt; %d webhooks to deliver", v.Open, v.InDoubt, v.Outbox)
 	}
 	if v.OutboxLagSeconds > 0 {
 		t.say("webhooks  %v behind", time.Duration(v.OutboxLagSeconds)*time.Second)

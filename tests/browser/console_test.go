@@ -92,9 +92,9 @@ func (l *lanes) Watch() (expansion.Config, *expansion.Finding) {
 // fails.
 func rush() *lanes {
 	l := &lanes{auto: 8, state: scaling.State{Known: true, Standing: scaling.Standing{Wanted: 8, Running: 8}}}
-	l.found = expansion.Finding{Limit: expansion.LimitSignIn, Nodes: 10, Text: "sign-in pool: 96 % busy on 10 of 10 nodes, up to 1.2 s to wait", Doing: "has as many workers as it may have"}
+	l.found = expansion.Finding{Limit: expansion.LimitSignIn, Nodes: 10, Text: "password checks: 96 % busy on 10 of 10 nodes, up to 1.2 s to wait", Doing: "has as many workers as it may have"}
 	l.wishes.Workers = journal.Wanted{Fence: 3, Base: 2, Now: journal.Wish{
-		Number: 3, Value: 8, At: 1_289_440_800_000, Until: 1_289_462_400_000, Reason: "sign-in pool: 97 % busy on 8 of 8 nodes, up to 1.4 s to wait, for 31 s", Operator: expansion.Operator,
+		Number: 3, Value: 8, At: 1_289_440_800_000, Until: 1_289_462_400_000, Reason: "password checks: 97 % busy on 8 of 8 nodes, up to 1.4 s to wait, for 31 s", Operator: expansion.Operator,
 	}}
 	return l
 }

@@ -166,7 +166,7 @@ func TestItExpandsForARushOfSignInsAndNotForASlowCore(t *testing.T) {
 	t.Logf("%s", text)
 	if len(wishes) != 3 || wishes[0].To != 2 || wishes[1].To != 1 || wishes[2].To != 0 || wishes[2].Until != nil {
 		t.Errorf("it wished for:\n%s", text)
-	} else if !strings.HasPrefix(wishes[0].Reason, "sign-in pool") || !strings.Contains(wishes[0].Reason, " % busy on ") {
+	} else if !strings.HasPrefix(wishes[0].Reason, "password checks") || !strings.Contains(wishes[0].Reason, " % busy on ") {
 		t.Errorf("its reason is %q", wishes[0].Reason)
 	}
 }

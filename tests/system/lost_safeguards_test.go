@@ -38,7 +38,7 @@ func TestUnknownIsNotFailed_WhatARestoreLeavesCountsAsInDoubtUntilItEnds(t *test
 		r.reconcilesHour(1, file)
 		r.prints("disagreements close --lost --reason=checked --yes")
 		r.reconcilesHour(1, file, "The hold has ended")
-		r.prints("status", "3 unfinished payments, 3 of them in doubt", "[left-in-doubt]")
+		r.prints("status", "3 open payments, 3 of them in doubt", "[left-in-doubt]")
 		r.printsNone("status", "[in-doubt]", "[unmatched-bookings]")
 		r.prints("payments", repeated, silent, open.PaymentID, "3 payments")
 		r.prints("payments --kind=debit", `"state":"in-doubt"`, `"minor":700`, "2 payments")
@@ -58,7 +58,7 @@ func TestUnknownIsNotFailed_WhatARestoreLeavesCountsAsInDoubtUntilItEnds(t *test
 		r.prints("status", "2 of them in doubt")
 		r.resolves(0, "--paid --mandate "+mandate+" "+silent)
 		r.resolves(0, "--not-charged "+open.PaymentID)
-		r.prints("status", "0 unfinished payments, 0 of them in doubt")
+		r.prints("status", "0 open payments, 0 of them in doubt")
 		r.printsNone("payments", "in-doubt")
 	})
 }

@@ -36,7 +36,7 @@ type Config struct {
 
 	CoreConnection
 	CoreCapacity   int    `help:"Payments a second that the core can do, for a bank that has no policy yet. It is stored in the journal once; after that only 'netbank policy set' changes it." group:"Core banking system:"`
-	CoreSeats      int    `help:"Ceiling on the number of seats, 1 to 4096. A seat is one call to the core at a time." default:"64" group:"Core banking system:"`
+	CoreSeats      int    `help:"Ceiling on the number of seats, 1 to 4096. A seat is one call to the core at a time. A ceiling in the policy wins over this one; see 'netbank policy show'." default:"64" group:"Core banking system:"`
 	CoreSeatsAuto  bool   `help:"Derive the ceilings of all levels from the stated capacity (see 'netbank policy set') and the core's unloaded latency. A ceiling that you set, such as --core-seats, still holds. The same on every node." group:"Core banking system:"`
 	CoreReserve    int    `name:"core-seats-reserve" help:"Ceiling on seats while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
 	CoreEmergency  int    `name:"core-seats-emergency" help:"Ceiling on seats while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
