@@ -44,7 +44,8 @@ func (t *trial) stateCapacity() error {
 	return t.rig.operate(t.rig.nodes[0], http.MethodPost, "/api/v1/policy", &next, nil)
 }
 
-// sendCustomers sends the customers of the shop and of the hospital, until the day ends.
+// sendCustomers sends the customers of the shop and of the hospital, until the day ends. The receiver of webhooks has only the
+// shop's keys, so those of the hospital pile up.
 func (t *trial) sendCustomers(ctx context.Context, length time.Duration) error {
 	var shop, hospital []*flow.Partner // by endpoint
 	for _, at := range t.load.endpoints {
