@@ -83,7 +83,7 @@ func threeNodes() ops.Members {
 func TestStatusShowsTheLagOfWebhooksIfThereIsOne(t *testing.T) {
 	for seconds, shown := range map[int]bool{0: false, 75: true} {
 		_, out, _ := newNode(t, 200, ops.Status{Ready: true, Role: "leader", OutboxLagSeconds: seconds}).try(t, "", false, "status")
-		if strings.Contains(out, "webhooks") != shown || shown && !strings.Contains(out, "\nwebhooks  1m15s behind\n") {
+		if strings.Contains(out, "\nwebhooks ") != shown || shown && !strings.Contains(out, "\nwebhooks  1m15s behind\n") {
 			t.Errorf("with a lag of %d s:\n%s", seconds, out)
 		}
 	}
