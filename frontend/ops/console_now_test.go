@@ -148,7 +148,7 @@ func TestNow_FiguresAgreeWithTheVerdict(t *testing.T) {
 	b.status.Role, b.status.Line.On, b.status.Line.Closed, b.status.Line.Waiting, b.status.Line.Room.There = "leader", true, true, 4321, 4321
 	m.now.Share, m.now.Line = &verdict.Share{Tried: 60, Paid: 20, Seconds: 20}, &verdict.Line{Waiting: 40, WaitSeconds: 40}
 	saysAll(t, send(monitoredPort(t, b, m), "GET", "/", "", "").Body.String(),
-		"Paid, last 20 s</dt><dd>33.3%<small>20 of 60 who tried or wait", "!100%", "40<small>wait about 40 s", "in line: 40 people", "!4,321")
+		"Paid, last 20 s</dt><dd>33.3%<small>20 of 60 who tried<", "!100%", "40<small>wait about 40 s", "in line: 40 people", "!4,321")
 }
 
 func TestCluster_ShowsTheLoadOfEachNode(t *testing.T) {
