@@ -44,8 +44,10 @@ func TestADemoBankOfOneNodeTakesWorkers(t *testing.T) {
 	r.Node.Stop(t)
 	r.startDemo("again", welcome)
 	r.Await("two new workers, and nothing of the old ones", func() bool {
-		out := r.scale("status")
-		return strings.Count(out, " up ") == 2 && !strings.Contains(out, " down ") && !strings.Contains(out, " unknown ")
+		// It exits with 75 until the new leader has heard from its provider.
+		text, err := exec.Command(programs.Bank, "scale", "status", "--operator", r.Demo.Operator.URL, "--operator-token-file", r.Demo.Path(r.Demo.Operator.TokenFile)).CombinedOutput()
+		out := string(text)
+		return err == nil && strings.Count(out, " up ") == 2 && !strings.Contains(out, " down ") && !strings.Contains(out, " unknown ")
 	}, r.Node)
 	r.scale("in", "--reason", "seen", "--yes", "--wait", "1m")
 }
