@@ -564,7 +564,7 @@ func TestPageOfAWorkerShowsNoGateAndNoJournal(t *testing.T) {
 	}
 	f("leader", "Seats in use: 0 of 0")
 	f("follower", "Open payments", "0 of 0", "Seats in use")
-	f("worker", "Only the leader knows", "of at most", "Open payments", "entry", "term")
+	f("worker", "Only the leader knows", "0 of 0", "Open payments", "entry", "term")
 }
 
 // A page shows a command as one, and not between backticks as a terminal does.
