@@ -18,6 +18,12 @@ func (r *rig) scale(args ...string) string {
 	return r.Operate(0, append([]string{"scale"}, args...))
 }
 
+// scaleStatus is for polls: the command exits with 75 until the target is reached.
+func (r *rig) scaleStatus() (out string, reached bool) {
+	text, err := exec.Command(programs.Bank, "scale", "status", "--operator", r.Demo.Operator.URL, "--operator-token-file", r.Demo.Path(r.Demo.Operator.TokenFile)).CombinedOutput()
+	return string(text), err == nil
+}
+
 // scaled lists the workers that the leader has started, by demo.json.
 func (r *rig) scaled() (all []demo.Node) {
 	r.T.Helper()
@@ -44,10 +50,8 @@ func TestADemoBankOfOneNodeTakesWorkers(t *testing.T) {
 	r.Node.Stop(t)
 	r.startDemo("again", welcome)
 	r.Await("two new workers, and nothing of the old ones", func() bool {
-		// It exits with 75 until the new leader has heard from its provider.
-		text, err := exec.Command(programs.Bank, "scale", "status", "--operator", r.Demo.Operator.URL, "--operator-token-file", r.Demo.Path(r.Demo.Operator.TokenFile)).CombinedOutput()
-		out := string(text)
-		return err == nil && strings.Count(out, " up ") == 2 && !strings.Contains(out, " down ") && !strings.Contains(out, " unknown ")
+		out, reached := r.scaleStatus()
+		return reached && strings.Count(out, " up ") == 2 && !strings.Contains(out, " down ") && !strings.Contains(out, " unknown ")
 	}, r.Node)
 	r.scale("in", "--reason", "seen", "--yes", "--wait", "1m")
 }
@@ -74,9 +78,9 @@ func TestTheWishSurvivesTheLeadersDeath_TheNumberAskedAndNotMore(t *testing.T) {
 		return ready == 4
 	}, r.Node)
 	r.Await("the next leader to say that it is done", func() bool {
-		out, err := exec.Command(programs.Bank, "scale", "status", "--operator", r.Demo.Operator.URL, "--operator-token-file", r.Demo.Path(r.Demo.Operator.TokenFile)).CombinedOutput()
+		out, reached := r.scaleStatus()
 		most = max(most, len(r.scaled()))
-		return err == nil && strings.Contains(string(out), "target 4, running 4, stopping 0")
+		return reached && strings.Contains(out, "target 4, running 4, stopping 0")
 	}, r.Node)
 	if most > 4 {
 		t.Errorf("%d workers ran at once, and 4 were asked for", most)
