@@ -79,9 +79,10 @@ func writeData(t *testing.T, dir string) *node {
 	check(t, os.Mkdir(filepath.Join(dir, archiveDir), 0o700))
 	messages := startGateway(t)
 	flags := []string{
-		"--data-dir", filepath.Join(dir, dataDir), "--core-addr", core, "--core-refunds", "--hold-payments",
+		"--data-dir", filepath.Join(dir, dataDir), "--core-addr", core, "--core-refunds", "--hold-payments", "--fair-line",
 		"--archive", filepath.Join(dir, archiveDir), "--message-gateway", messages.URL, "--risk-url", startRiskEngine(t),
 	}
+	flags = append(flags, providerFlags(t)...)
 	r := seededRecording(t, startNode(t, dir, append(flags, "--clock-file", writeOffset(t, -beforeRestore))...), fingerprint, coreAdmin)
 	lost := r.loseDebits(dir)
 	r.connect(startNode(t, dir, flags...))
@@ -102,6 +103,7 @@ func writeData(t *testing.T, dir string) *node {
 	r.planSale("before", "--for", "2h")
 	imported := r.administer(100)
 	r.protect(100)
+	r.moveToProvider(104)
 	r.debit(imported, noticeSent, "settled")
 	messages.await(t, noticeSent)
 	r.index.Cursor = r.newestCursor()
@@ -138,6 +140,7 @@ func writeData(t *testing.T, dir string) *node {
 	r.planSale("after", "--for", "1h", "--at", time.Now().Add(48*time.Hour).Format(time.RFC3339))
 	r.administer(200)
 	r.protect(200)
+	r.moveToProvider(204)
 	r.resolve(lost, 1)
 	messages.Close()
 	r.debit(imported, noticeWaiting, "settled")

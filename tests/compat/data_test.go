@@ -230,6 +230,7 @@ type index struct {
 	Cursor, LastCursor string       // of a reader of the feed, and of the release's last event
 	Revoked            []importLine // each has a revoked credential, which only an import shows
 	Approved           []importLine // each widens access, and has an unused approval
+	Withdrawn          []importLine // each widens access, and its approval was withdrawn
 	ResetCodes         []resetCode  // from support
 }
 
@@ -303,6 +304,7 @@ func (n *node) contents(t *testing.T, extra index) []string {
 	}
 	lines = append(lines, n.dryRuns(t, "revoked", extra.Revoked)...)
 	lines = append(lines, n.dryRuns(t, "approved", extra.Approved)...)
+	lines = append(lines, n.dryRuns(t, "withdrawn", extra.Withdrawn)...)
 	for i := range lines {
 		lines[i] = strings.ReplaceAll(lines[i], n.customerURL, "")
 	}

@@ -61,8 +61,8 @@ func startRoles(t *testing.T) map[string][]*node {
 	roles := make(map[string][]*node)
 	gatewayToken := filepath.Join(dir, "gateway.token")
 	check(t, os.WriteFile(gatewayToken, []byte(testToken), 0o600))
-	roles["single"] = []*node{start("--message-gateway", "http://"+silentAddr(t), "--message-gateway-token-file", gatewayToken,
-		"--archive", t.TempDir(), "--risk-url", startRiskEngine(t))}
+	roles["single"] = []*node{start(append(providerFlags(t), "--message-gateway", "http://"+silentAddr(t), "--message-gateway-token-file", gatewayToken,
+		"--archive", t.TempDir(), "--risk-url", startRiskEngine(t))...)}
 	peers := []string{freeAddr(t), freeAddr(t), freeAddr(t)}
 	for _, peer := range peers {
 		args := append(harness.BootstrapFlags(peers...), "--peer-addr", peer,

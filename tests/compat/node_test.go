@@ -65,6 +65,14 @@ func silentAddr(t *testing.T) string {
 	return l.Addr().String()
 }
 
+// providerFlags give a node an identity provider that never answers. That suffices for its routes, its metrics and imports.
+func providerFlags(t *testing.T) []string {
+	t.Helper()
+	secret := filepath.Join(t.TempDir(), "oidc.secret")
+	check(t, os.WriteFile(secret, []byte(testToken), 0o600))
+	return []string{"--oidc-issuer", "http://" + silentAddr(t), "--oidc-client-id", "netbank", "--oidc-secret-file", secret, "--oidc-customer-claim", "customer_id"}
+}
+
 // writeCertificate creates certificateFile, valid for centuries, and returns its fingerprint.
 func writeCertificate(t *testing.T, dir string) string {
 	t.Helper()

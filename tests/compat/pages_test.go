@@ -64,7 +64,7 @@ func TestPageRoutesOnlyGrow(t *testing.T) {
 	dir := t.TempDir()
 	fingerprint := writeCertificate(t, dir)
 	core, coreAdmin := startCore(t)
-	n := startNode(t, dir, "--data-dir", filepath.Join(dir, "data"), "--core-addr", core)
+	n := startNode(t, dir, append(providerFlags(t), "--data-dir", filepath.Join(dir, "data"), "--core-addr", core)...)
 	newRecording(t, n, fingerprint, coreAdmin)
 	current := append(n.pageRoutes(t), n.consolePages(t)...)
 	write := func(t *testing.T, fixtures string) { writeLines(t, fixtures, "pages.txt", current) }

@@ -245,9 +245,11 @@ func (r *recording) request(x express, state string) (id string) {
 // planSale stores a plan and activates it with the flags, and announces two campaigns, of which it cancels one.
 func (r *recording) planSale(name string, activation ...string) {
 	r.send(http.MethodPost, r.operatorURL+"/api/v1/plans", fmt.Sprintf(
-		`{"plan": {"name": %q, "description": "大促", "weights": {"1": %d}, "redirectShare": 0.4}, "reason": "agreed"}`, name, len(name)))
+		`{"plan": {"name": %q, "description": "大促", "weights": {"1": %d}, "redirectShare": 0.4, "lineWaitMaxSeconds": 300}, "reason": "agreed"}`,
+		name, len(name)))
 	check(r.t, r.operate(append([]string{"plan", "activate", name, "--reason", "a sale", "--yes"}, activation...)...))
 	check(r.t, r.operate("policy", "set", "--core-capacity", fmt.Sprint(1000+r.orders), "--reason", "load test", "--yes"))
+	r.act("policy", "set", "--line-wait-max", fmt.Sprint(600+r.orders, "s"))
 	announce := func() string {
 		r.orders++
 		start := time.Now().AddDate(0, 0, r.orders).Truncate(time.Hour)
@@ -338,6 +340,16 @@ func (r *recording) protect(id int) {
 	r.index.ResetCodes = append(r.index.ResetCodes, resetCode{forgetful, string(regexp.MustCompile(`\d{4} \d{4} \d{4}`).Find(said))})
 }
 
+// moveToProvider imports a new customer with a password, moves the customer to the identity provider, and states its rate.
+func (r *recording) moveToProvider(id int) {
+	line := customerLine(id, id)
+	moved := strings.Replace(line, fmt.Sprintf(`"password": %q`, password), `"signIn": "provider"`, 1)
+	r.send(http.MethodPost, r.operatorURL+"/api/v1/customers?reason=new", line)
+	r.send(http.MethodPost, r.operatorURL+"/api/v1/customers?reason=move", moved)
+	r.act("policy", "set", "--provider-rate", fmt.Sprint(id))
+	r.index.Operator = append(r.index.Operator, fmt.Sprint("customers/user", id))
+}
+
 // addOperator returns the node as a new person uses it.
 func (r *recording) addOperator(name, role string) *node {
 	person := *r.node
@@ -346,16 +358,23 @@ func (r *recording) addOperator(name, role string) *node {
 	return &person
 }
 
-// awaitApproval leaves an approved import that is not used yet. Another import, a recovery and more seats wait for a second operator.
+// awaitApproval leaves an approved import that is not used yet, and one whose approval was withdrawn. Another import, a new
+// customer, a recovery and more seats wait for a second operator.
 func (r *recording) awaitApproval() {
 	person := r.addOperator("ann", "operator")
 	approver := r.addOperator("bob", "operator")
 	r.act("policy", "set", "--seats", "40")
-	r.act("approvals", "on", "--imports")
+	r.act("approvals", "on", "--new-records")
 	approved := customerLine(200, 998)
 	check(r.t, approver.operate("approvals", "approve", r.requestImport(person, approved), "--reason", "checked", "--yes"))
 	r.index.Approved = append(r.index.Approved, importLine{"customers", approved})
+	withdrawn := customerLine(201, 997)
+	request := r.requestImport(person, withdrawn)
+	check(r.t, approver.operate("approvals", "approve", request, "--reason", "checked", "--yes"))
+	check(r.t, approver.operate("approvals", "reject", request, "--reason", "a mistake", "--yes"))
+	r.index.Withdrawn = append(r.index.Withdrawn, importLine{"customers", withdrawn})
 	r.requestImport(person, customerLine(100, 999))
+	r.requestImport(person, customerLine(300, 300))
 	check(r.t, person.operate("customers", "recover", "settles", "--reason", "theft", "--yes"))
 	check(r.t, person.operate("policy", "set", "--seats", "48", "--reason", "a sale", "--yes"))
 }

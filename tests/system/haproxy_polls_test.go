@@ -260,7 +260,7 @@ func TestDeployedHAProxy_PollsDoNotHideAProxyThatIsNotTrusted(t *testing.T) {
 func TestDeployedHAProxy_TellsCustomersAddresses_AsReleasedFilesDo(t *testing.T) {
 	t.Parallel()
 	configs := map[string]string{"deployed": deployedHAProxy(t)}
-	for _, release := range []string{"0.2.0", "0.3.0", "0.4.0", "0.5.0"} { // the source of 0.1.0 lacks the file
+	for _, release := range []string{"0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"} { // the source of 0.1.0 lacks the file
 		text, err := exec.Command("tar", "-xzOf", filepath.Join("..", "compat", "testdata", release, "source.tar.gz"), "deploy/haproxy/haproxy.cfg").Output()
 		must(t, err)
 		configs[release] = string(text)

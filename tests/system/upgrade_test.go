@@ -29,6 +29,9 @@ import (
 // withoutMandates is the release that knows neither mandates nor refunds.
 const withoutMandates = "0.1.0"
 
+// withoutFairLine are the releases that lack the flag --fair-line.
+var withoutFairLine = []string{"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"}
+
 // upgradeFrom names an environment variable with the releases to start from, as make sets it. Without it, all are taken.
 const upgradeFrom = "NETBANK_UPGRADE_FROM"
 
@@ -81,7 +84,7 @@ func (u *upgrade) run(program string, n *testNode) {
 		at := slices.Index(args, labOnly)
 		args = slices.Delete(args, at, at+2)
 	}
-	if program == u.old {
+	if program == u.old && slices.Contains(withoutFairLine, u.release) {
 		args = slices.DeleteFunc(args, func(arg string) bool { return arg == "--fair-line" })
 	}
 	if program == u.old && u.release == withoutMandates {
