@@ -19,7 +19,7 @@ tested = $(shell $(GO) list $1 -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}
 # Packages in whose tests no goroutines share state. The race detector would find nothing, compile them again, and take five times as long.
 SEQUENTIAL = bench/external bench/report bench/scenario cluster/gate cluster/journal cluster/scaling/expansion cluster/verdict cmd/% \
 	core-adapter/yamlfile frontend/reconcile frontend/record frontend/report internal/cli internal/commands \
-	internal/lab/benchmark internal/lab/simulate internal/setup internal/sizing tests/repository
+	internal/lab/benchmark internal/lab/simulate internal/setup internal/sizing internal/waiting/pacing tests/repository
 CONCURRENT = $(filter-out $(addprefix netbank/,$(SEQUENTIAL)),$(call tested,-tags external))
 
 # The seed of all random choices in tests. `make test-long` draws a new one.

@@ -6,11 +6,11 @@ import (
 	"math"
 	"time"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/stream"
 	"netbank/cluster/stream/wire"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 func encodePlace(p *journal.Place) *wire.Place {
@@ -50,13 +50,13 @@ func encodeLine(l *Line) *wire.Line {
 func decodeLine(w *wire.Line, last *waiting.Lanes) (l Line, err error) {
 	l = Line{
 		Closed: w.GetClosed(), Watermark: journal.Millis(w.GetWatermarkMs()), Waiting: int(w.GetWaiting()), Passkeys: w.GetPasskeys(),
-		Pace: gate.Pace{PerSecond: w.GetPerSecond(), Guessed: w.GetGuessed(), SlowFor: time.Duration(w.GetSlowForMs()) * time.Millisecond, Then: w.GetThen()},
+		Pace: pacing.Pace{PerSecond: w.GetPerSecond(), Guessed: w.GetGuessed(), SlowFor: time.Duration(w.GetSlowForMs()) * time.Millisecond, Then: w.GetThen()},
 		Fair: w.GetFair(), WaitMax: time.Duration(w.GetWaitMaxMs()) * time.Millisecond,
 		Passwords: w.GetPasswords(), ProviderFull: w.GetProviderFull(),
 	}
 	sound := func(x float64) bool { return x >= 0 && x <= signInsMax }
 	slow := w.GetSlowForMs()
-	if !sound(l.Pace.PerSecond) || !sound(l.Pace.Then) || slow < 0 || slow > gate.WaitKnownMax.Milliseconds() || l.Watermark < 0 {
+	if !sound(l.Pace.PerSecond) || !sound(l.Pace.Then) || slow < 0 || slow > pacing.WaitKnownMax.Milliseconds() || l.Watermark < 0 {
 		return Line{}, fmt.Errorf("%w: an impossible waiting line, with watermark %d and pace %+v", stream.ErrFrame, w.GetWatermarkMs(), l.Pace)
 	}
 	if err := decodeTurns(w.GetTurns(), &l.Pace.Turns); err != nil {
@@ -69,8 +69,8 @@ func decodeLine(w *wire.Line, last *waiting.Lanes) (l Line, err error) {
 	return l, err
 }
 
-func encodeTurns(turns *[gate.GroupsMax]gate.Turn) (all []*wire.Turn) {
-	last := gate.Turn{}
+func encodeTurns(turns *[pacing.GroupsMax]pacing.Turn) (all []*wire.Turn) {
+	last := pacing.Turn{}
 	for _, t := range turns {
 		if t.Ahead > last.Ahead {
 			all = append(all, &wire.Turn{Places: uint32(min(t.Ahead-last.Ahead, math.MaxInt32)), AfterMs: uint32((t.After - last.After).Milliseconds())})
@@ -80,11 +80,11 @@ func encodeTurns(turns *[gate.GroupsMax]gate.Turn) (all []*wire.Turn) {
 	return all
 }
 
-func decodeTurns(all []*wire.Turn, into *[gate.GroupsMax]gate.Turn) error {
+func decodeTurns(all []*wire.Turn, into *[pacing.GroupsMax]pacing.Turn) error {
 	if len(all) > len(into) {
 		return fmt.Errorf("%w: a waiting line with %d turns; %d are possible", stream.ErrFrame, len(all), len(into))
 	}
-	last := gate.Turn{}
+	last := pacing.Turn{}
 	for i, t := range all {
 		last.Ahead += int(t.GetPlaces())
 		last.After += time.Duration(t.GetAfterMs()) * time.Millisecond
@@ -128,7 +128,7 @@ func decodeLanes(w *wire.Lanes) (*waiting.Lanes, error) {
 		if len(sent.Turns) == 0 {
 			continue
 		}
-		l.Turns = new([gate.GroupsMax]gate.Turn)
+		l.Turns = new([pacing.GroupsMax]pacing.Turn)
 		if err := decodeTurns(sent.Turns, l.Turns); err != nil {
 			return nil, err
 		}

@@ -10,6 +10,7 @@ import (
 	"netbank/cluster/journal/command"
 	"netbank/cluster/stream/wire"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 // forecastEvery is how often the leader tells the nodes the lanes' lengths and shares.
@@ -22,7 +23,7 @@ type laneController struct {
 	forecast   *waiting.Lanes    // nil unless the line is fair and closed
 	encoded    *wire.Lanes       // the same for followers
 	forecastAt gate.Time
-	last       gate.Turn // when all who wait will have been called, which is the turn of a visitor without a payment
+	last       pacing.Turn // when all who wait will have been called, which is the turn of a visitor without a payment
 }
 
 // recordFairness brings Config.FairLine into the journal, and the journal's mode to all nodes. A closed line keeps its mode.
@@ -68,7 +69,7 @@ func (lc *lineController) lastCall(lane journal.LanePlaces) journal.Millis {
 }
 
 // forecastLanes renews the weights and the forecast when that is due.
-func (l *leader) forecastLanes(now journal.Line, pace *gate.Pace) {
+func (l *leader) forecastLanes(now journal.Line, pace *pacing.Pace) {
 	lc, c := &l.line, &l.line.lanes
 	if !now.Fair || !now.Closed {
 		*c = laneController{}
@@ -85,7 +86,7 @@ func (l *leader) forecastLanes(now journal.Line, pace *gate.Pace) {
 	c.forecast = c.scheduler.Forecast(lanes, pace.PerSecond, l.n.Line().Lanes, elapsed)
 	c.forecast.CommonTier = l.n.commonTier()
 
-	c.last = gate.Turn{Ahead: now.Waiting}
+	c.last = pacing.Turn{Ahead: now.Waiting}
 	people := 0
 	for i := range lanes {
 		lane := &lanes[i]
@@ -93,9 +94,9 @@ func (l *leader) forecastLanes(now journal.Line, pace *gate.Pace) {
 		c.last.After = max(c.last.After, lane.SetTurns(pace, lc.groups[lane.ID]))
 	}
 	c.encoded = encodeLanes(c.forecast)
-	var all []gate.Group
+	var all []pacing.Group
 	if len(lc.groups) > 0 {
-		all = []gate.Group{{Places: now.Waiting, There: float64(people)}}
+		all = []pacing.Group{{Places: now.Waiting, There: float64(people)}}
 	}
 	lc.room.Stand(all)
 }

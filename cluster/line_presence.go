@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/stream"
 	"netbank/cluster/stream/wire"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 // Customers leave the waiting room without notice: they close the page, and it stops polling. So each node remembers
@@ -279,7 +279,7 @@ func (l *leader) countPresence(watermark journal.Millis) {
 		return
 	}
 	lc.presence = make(lanePresence, len(complete))
-	lc.groups = make(map[journal.LineLane][]gate.Group, len(complete))
+	lc.groups = make(map[journal.LineLane][]pacing.Group, len(complete))
 	l.n.log.View(func(m *journal.Machine) {
 		for id, reports := range complete {
 			lane := m.LanePlaces(id)
@@ -302,14 +302,14 @@ func reportsOf(id journal.LineLane, nodes []lanePresence) (reports []*presence) 
 }
 
 // groups divides a lane's places into equal groups, the oldest first.
-func (t *presence) groups(lane journal.LanePlaces, now journal.Millis) []gate.Group {
-	groups := make([]gate.Group, min(lane.Len(), gate.GroupsMax))
+func (t *presence) groups(lane journal.LanePlaces, now journal.Millis) []pacing.Group {
+	groups := make([]pacing.Group, min(lane.Len(), pacing.GroupsMax))
 	from, before, places := lane.Watermark(), t.before(lane.Watermark()), 0
 	for i := range groups {
 		until := (i + 1) * lane.Len() / len(groups)
 		to := lane.WatermarkFor(until)
 		people := t.people(lane, to)
-		groups[i] = gate.Group{
+		groups[i] = pacing.Group{
 			Age: time.Duration(now-(from+to)/2) * time.Millisecond, Places: until - places, There: people - before,
 			TurnedAway: t.turnedAwayBetween(from, to),
 		}

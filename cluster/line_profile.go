@@ -7,6 +7,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/internal/waiting/pacing"
 )
 
 const (
@@ -18,7 +19,7 @@ const (
 
 // storedProfile is what the journal has of the core's capacity and of the customers' typing time.
 type storedProfile struct {
-	stored gate.CoreProfile
+	stored pacing.CoreProfile
 	at     gate.Time // when it was last compared with the room's
 }
 
@@ -26,7 +27,7 @@ type storedProfile struct {
 func (l *leader) loadProfile() {
 	var p journal.CoreProfile
 	l.n.log.View(func(m *journal.Machine) { p = m.CoreProfile() })
-	stored := gate.CoreProfile{PerSecond: float64(p.Rate) / 1000, Typing: time.Duration(p.Typing) * time.Millisecond}
+	stored := pacing.CoreProfile{PerSecond: float64(p.Rate) / 1000, Typing: time.Duration(p.Typing) * time.Millisecond}
 	l.line.profile = storedProfile{stored: stored, at: l.now}
 	l.line.room.SetCoreProfile(stored)
 }

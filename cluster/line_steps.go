@@ -7,6 +7,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/stream/wire"
+	"netbank/internal/waiting/pacing"
 )
 
 const (
@@ -117,12 +118,12 @@ func (s *stepSum) perSecond() float64 {
 }
 
 // step returns the step of the whole bank. Balancers may ignore the nodes' speeds, so it is full when its busiest node is.
-func (s *stepSum) step(part skipped) gate.Step {
+func (s *stepSum) step(part skipped) pacing.Step {
 	rate := s.perSecond()
 	if s.busiest > 0 {
 		rate = min(rate, s.arrivals/s.busiest)
 	}
-	return gate.Step{PerSecond: rate, Wait: time.Duration(min(s.wait, time.Hour.Seconds()) * float64(time.Second)), Skipped: float64(part)}
+	return pacing.Step{PerSecond: rate, Wait: time.Duration(min(s.wait, time.Hour.Seconds()) * float64(time.Second)), Skipped: float64(part)}
 }
 
 // providerSum combines what the nodes say of the identity provider.
@@ -147,11 +148,11 @@ func (s *providerSum) add(now, was *StepLoads) {
 }
 
 // provider returns the provider of the whole bank. A rate that is stated for a bank without one limits nothing.
-func (s *providerSum) provider(stated int) gate.Provider {
+func (s *providerSum) provider(stated int) pacing.Provider {
 	if s.nodes == 0 {
-		return gate.Provider{}
+		return pacing.Provider{}
 	}
-	return gate.Provider{PerSecond: float64(stated), Down: 2*s.down > s.nodes}
+	return pacing.Provider{PerSecond: float64(stated), Down: 2*s.down > s.nodes}
 }
 
 // passRoom advances the room's time, and tells it the load of the core and of the steps.
@@ -188,7 +189,7 @@ func (l *leader) passRoom(waiting int) {
 			add(&fs.steps, fs.signIns)
 		}
 	}
-	lc.room.SetSteps(gate.Steps{Passwords: passwords.step(lc.noPassword), Messages: messages.step(lc.noMessage), Provider: provider.provider(lc.providerRate)})
+	lc.room.SetSteps(pacing.Steps{Passwords: passwords.step(lc.noPassword), Messages: messages.step(lc.noMessage), Provider: provider.provider(lc.providerRate)})
 	lc.room.Departed(provider.departed, provider.admitted)
 	signIns := 0.0
 	if !allQueue { // a node of an earlier version refuses passwords instead

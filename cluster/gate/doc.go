@@ -111,7 +111,7 @@
 //	usage.go                totals of seat time and work
 //	concurrency_limit.go    the limit in force
 //	limit_*.go              the search for the concurrency limit; begin with limit_rules.go
-//	waiting_room*.go        how many customers may begin, and how long the others wait
+//	load.go, aliases.go     what the waiting room reads of the gate, and the room's types
 //
 // # Reading on
 //
@@ -119,7 +119,8 @@
 //
 // The gate measures no time, retries nothing, remembers no payments, and does not know what a call is about. It has no
 // aging: work that waits long gets no better priority, because deadlines, guaranteed shares and turns protect it.
-// Room, in waiting_room.go, decides how many customers may begin; their calls are offered to the gate like all others.
+// Room decides how many customers may begin; their calls are offered to the gate like all others. Its code is in
+// netbank/internal/waiting/pacing.
 //
 // # Sources
 //

@@ -130,3 +130,5 @@ func higher(a, b float64) float64 {
 }
 
 func clamp(x, least, most float64) float64 { return lower(higher(x, least), most) }
+
+func durationOf(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }

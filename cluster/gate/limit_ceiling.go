@@ -1,6 +1,9 @@
 package gate
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // What takes the limit beyond a derived ceiling, tuned in simulation (bench/sim).
 const (
@@ -18,13 +21,16 @@ type ceilings struct {
 	perSecond float64 // the stated capacity from which seats is derived
 }
 
+// statedCapacityMin is the lowest capacity, in debits a second, that counts as stated.
+const statedCapacityMin = 1e-3
+
 // SetDerivedCeiling sets a ceiling that follows from a capacity of perSecond debits and the core's usual latency. If
 // answers come later, that capacity takes more seats. An adaptive limit then passes the ceiling while the core does more
 // for it, but never passes most.
 func (g *Gate) SetDerivedCeiling(now Time, seats, most int, perSecond float64, out []Decision) []Decision {
 	out = g.pass(now, out)
 	g.ceiling = ceilings{seats: min(max(seats, 1), CeilingMax)}
-	if sound(perSecond) {
+	if perSecond >= statedCapacityMin && !math.IsInf(perSecond, 0) {
 		g.ceiling.most = min(most, CeilingMax)
 		g.ceiling.perSecond = perSecond
 	}

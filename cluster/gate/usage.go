@@ -2,16 +2,6 @@ package gate
 
 import "time"
 
-// Usage is the seat time that calls have taken and the work that they got done, since the gate began. Balances and calls
-// of Resolve are left out, because they say little about debits.
-type Usage struct {
-	At      Time          // of the gate's last event
-	Busy    time.Duration // modulo 2^64
-	Work    float64       // by the calls' weights
-	Held    float64       // converts Work to the unit of Load.Done: 1
-	Ceiling int           // the most seats that the gate may come to have
-}
-
 // usageMeter counts Usage.
 type usageMeter struct {
 	calls int64 // inside

@@ -9,12 +9,12 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/frontend/edge"
 	"netbank/frontend/money"
 	"netbank/frontend/web"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 // waitingRoom shows a place in the line, to a person or to an API client.
@@ -185,7 +185,7 @@ func (c *Pages) pollAfterFault(q *request) time.Duration {
 	if q.called {
 		ahead = 0
 	}
-	return waiting.NextPoll(&gate.Pace{}, ahead, rand.Float64())
+	return waiting.NextPoll(&pacing.Pace{}, ahead, rand.Float64())
 }
 
 // waitEstimate is what can be said about a customer's turn.

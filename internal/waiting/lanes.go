@@ -6,8 +6,8 @@ import (
 	"sort"
 	"time"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/internal/waiting/pacing"
 )
 
 // LongestMax is the number of lanes that operators are shown, and in which the leader finds out who has left.
@@ -34,7 +34,7 @@ type Lane struct {
 	People    int // of its places, those whose customers are not known to have left
 	// Share is the part of the line's turns that it would get if it wanted all, and MeanShare the mean of that.
 	Share, MeanShare float64
-	Turns            *[gate.GroupsMax]gate.Turn // see gate.Pace; nil if nobody knows who has left
+	Turns            *[pacing.GroupsMax]pacing.Turn // see pacing.Pace; nil if nobody knows who has left
 }
 
 // Forecast sets the shares of lanes, which must be ordered by ID, in a line that calls perSecond customers. last is the
@@ -115,8 +115,8 @@ func (ls *Lanes) Longest() (longest []*Lane) {
 }
 
 // Pace returns the pace of the lane in a line of the given pace.
-func (l *Lane) Pace(line *gate.Pace) gate.Pace {
-	p := gate.Pace{PerSecond: l.Share * line.PerSecond, Guessed: line.Guessed, SlowFor: line.SlowFor, Then: l.Share * line.Then}
+func (l *Lane) Pace(line *pacing.Pace) pacing.Pace {
+	p := pacing.Pace{PerSecond: l.Share * line.PerSecond, Guessed: line.Guessed, SlowFor: line.SlowFor, Then: l.Share * line.Then}
 	if l.Turns != nil {
 		p.Turns = *l.Turns
 	}
@@ -125,7 +125,7 @@ func (l *Lane) Pace(line *gate.Pace) gate.Pace {
 
 // SetTurns completes a forecast by the groups that stand in the lane, if they are known. It returns the expected wait of the
 // last place, or 0 if the line stands still.
-func (l *Lane) SetTurns(line *gate.Pace, groups []gate.Group) time.Duration {
+func (l *Lane) SetTurns(line *pacing.Pace, groups []pacing.Group) time.Duration {
 	pace := l.Pace(line)
 	if pace.PerSecond <= 0 {
 		return 0
@@ -138,13 +138,13 @@ func (l *Lane) SetTurns(line *gate.Pace, groups []gate.Group) time.Duration {
 }
 
 // Outlook returns what customers in the lane can expect, in a line of the given pace.
-func (l *Lane) Outlook(line *gate.Pace) Outlook {
+func (l *Lane) Outlook(line *pacing.Pace) Outlook {
 	return Outlook{Places: l.Places, Pace: l.Pace(line), recovery: l.MeanShare / l.Share}
 }
 
 // WaitNow returns how long the lane takes at the line's present pace, or false if nobody can say. Customers are told a
 // forecast, in which a slow core recovers. Operators need the wait if it does not.
-func (l *Lane) WaitNow(line *gate.Pace) (time.Duration, bool) {
+func (l *Lane) WaitNow(line *pacing.Pace) (time.Duration, bool) {
 	pace := l.Pace(line)
 	if _, _, known := pace.Wait(l.Places); !known {
 		return 0, false
@@ -160,7 +160,7 @@ type Summary struct {
 	Unknown bool          // nobody can say that
 }
 
-func (s *Summary) add(l *Lane, line *gate.Pace) {
+func (s *Summary) add(l *Lane, line *pacing.Pace) {
 	wait, known := l.WaitNow(line)
 	s.Places += l.Places
 	s.Wait = max(s.Wait, wait)
@@ -168,7 +168,7 @@ func (s *Summary) add(l *Lane, line *gate.Pace) {
 }
 
 // Summaries returns one for each of the longest lanes, and a last one for all others. It returns none if ls is nil.
-func (ls *Lanes) Summaries(line *gate.Pace) []Summary {
+func (ls *Lanes) Summaries(line *pacing.Pace) []Summary {
 	if ls == nil {
 		return nil
 	}
@@ -191,13 +191,13 @@ func (ls *Lanes) Summaries(line *gate.Pace) []Summary {
 // Outlook is what customers can expect in a lane, or in a line without lanes.
 type Outlook struct {
 	Places   int
-	Pace     gate.Pace
+	Pace     pacing.Pace
 	recovery float64 // how many times as fast the lane has lately been
 }
 
 // BestPace returns the pace by which customers stay and poll: the better of the present and the recent one. Otherwise
 // another partner's short burst would drive out customers whose turn comes in time.
-func (o *Outlook) BestPace() *gate.Pace {
+func (o *Outlook) BestPace() *pacing.Pace {
 	p := o.Pace
 	if o.recovery > 1 {
 		p.PerSecond *= o.recovery

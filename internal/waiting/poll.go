@@ -3,7 +3,7 @@ package waiting
 import (
 	"time"
 
-	"netbank/cluster/gate"
+	"netbank/internal/waiting/pacing"
 )
 
 // Bounds of the pause between two polls of a waiting page, before its jitter.
@@ -24,7 +24,7 @@ const (
 
 // NextPoll returns for how many whole seconds a page sleeps that has ahead places in front of it. jitter is a random number
 // from 0 to 1. It moves the pause by up to half, or customers who joined together would wake up in waves.
-func NextPoll(p *gate.Pace, ahead int, jitter float64) time.Duration {
+func NextPoll(p *pacing.Pace, ahead int, jitter float64) time.Duration {
 	pause, refresh := time.Duration(ahead)*refreshPerPlace, refreshKnown
 	if p.Guessed {
 		refresh = refreshGuessed

@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/internal/waiting/pacing"
 )
 
 var (
@@ -131,7 +131,7 @@ func TestForecast_OnlyALastingCompetitorDrivesCustomersOut(t *testing.T) {
 		t.Helper()
 		alone := new(Scheduler).Forecast(lanesOf(Backlog{sale, 6000}), 10, nil, time.Second)
 		lane := new(Scheduler).Forecast(lanesOf(Backlog{sale, 6000}, Backlog{hospital, 6000}), 10, alone, lasts).Lane(sale)
-		o := lane.Outlook(&gate.Pace{PerSecond: 10})
+		o := lane.Outlook(&pacing.Pace{PerSecond: 10})
 		if MayStay(o.BestPace(), 6000, 14*time.Minute) != stays || o.Pace.Expected(6000) != 20*time.Minute {
 			t.Errorf("after %v, the lane is %+v", lasts, lane)
 		}
@@ -146,11 +146,11 @@ func TestEverythingIsBounded_OperatorsSeeTheLongestLanesAndTheRestAsOne(t *testi
 		places := 1 + n*37%100
 		lanes.Active = append(lanes.Active, Lane{Backlog: Backlog{LaneID{Partner: journal.PartnerID(1 + n)}, places}, People: places, Share: 0.1})
 	}
-	all := lanes.Summaries(&gate.Pace{PerSecond: 10})
+	all := lanes.Summaries(&pacing.Pace{PerSecond: 10})
 	if len(all) != LongestMax+1 || all[0].Wait != 100*time.Second || all[LongestMax] != (Summary{Places: 84 * 85 / 2, Wait: 84 * time.Second}) {
 		t.Errorf("the summaries are %+v", all)
 	}
-	if !lanes.Summaries(&gate.Pace{})[0].Unknown {
+	if !lanes.Summaries(&pacing.Pace{})[0].Unknown {
 		t.Error("a line that stands still has a wait")
 	}
 }

@@ -3,7 +3,7 @@ package waiting
 import (
 	"time"
 
-	"netbank/cluster/gate"
+	"netbank/internal/waiting/pacing"
 )
 
 const (
@@ -21,22 +21,24 @@ func Slack(lifetime, left time.Duration) time.Duration { return left - min(TimeT
 
 // MayJoin reports whether a customer gets a place behind ahead others. It is stricter than MayStay, so that nearly everybody
 // who gets a place also gets the turn, and a slow typist some time to spare: a short wait may double, and a long one grow by a quarter.
-func MayJoin(p *gate.Pace, ahead int, slack time.Duration) bool {
+func MayJoin(p *pacing.Pace, ahead int, slack time.Duration) bool {
 	wait := untilTurn(p, ahead)
 	return wait+max(min(wait, TimeToPay), wait/4) <= slack
 }
 
 // TooLong reports whether a newcomer behind ahead others would wait for longer than operators allow. 0 allows any wait.
-func TooLong(p *gate.Pace, ahead int, waitMax time.Duration) bool {
+func TooLong(p *pacing.Pace, ahead int, waitMax time.Duration) bool {
 	return waitMax > 0 && untilTurn(p, ahead) > waitMax
 }
 
 // MayStay reports whether a customer who has not been called yet should go on waiting. If all waited until their slack was
 // gone, a line that is too long would call only those who are just about to leave.
-func MayStay(p *gate.Pace, ahead int, slack time.Duration) bool { return untilTurn(p, ahead) <= slack }
+func MayStay(p *pacing.Pace, ahead int, slack time.Duration) bool {
+	return untilTurn(p, ahead) <= slack
+}
 
 // untilTurn returns the wait with which a customer has to reckon.
-func untilTurn(p *gate.Pace, ahead int) time.Duration {
+func untilTurn(p *pacing.Pace, ahead int) time.Duration {
 	switch {
 	case p.PerSecond <= 0: // the line stands still, and may go on at any moment
 		return Notice

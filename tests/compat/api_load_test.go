@@ -45,7 +45,8 @@ func (p goPackage) library() bool {
 	dir, ours := strings.CutPrefix(p.ImportPath, modulePrefix)
 	top, _, _ := strings.Cut(dir, "/")
 	shared := slices.Contains([]string{
-		"internal/waiting", "internal/sizing", "internal/timetext", "internal/health", "internal/dialer", "internal/secretfile", "internal/outlier", "internal/oidc",
+		"internal/waiting", "internal/waiting/pacing", "internal/waiting/presence",
+		"internal/sizing", "internal/timetext", "internal/health", "internal/dialer", "internal/secretfile", "internal/outlier", "internal/oidc",
 	}, dir)
 	private := slices.Contains([]string{"cmd", "tests", "internal"}, top) && !shared
 	return ours && p.Name != "main" && len(p.GoFiles) > 0 && !private

@@ -61,6 +61,9 @@ const yamlReader = "core-adapter/yamlfile"
 // waitingRules is one too, because the pages and the simulator share it.
 const waitingRules = "internal/waiting"
 
+// pacing is one too, because the gate has aliases for its types.
+const pacing = "internal/waiting/pacing"
+
 // sizing is one too, because the leader and the simulator share it.
 const sizing = "internal/sizing"
 
@@ -91,7 +94,7 @@ const passwordHash = "session/derive"
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, sizing, conditions, timeText, dialer, secretFile, outliers, identityClient, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", pacing, waitingRules, sizing, conditions, timeText, dialer, secretFile, outliers, identityClient, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -103,12 +106,13 @@ func layer(path string) string {
 func TestImportsRunOneWay(t *testing.T) {
 	allowed := map[string][]string{
 		"cluster/journal": {},
-		"cluster/gate":    {},
-		"cluster":         {"cluster/journal", "cluster/gate", waitingRules, sizing, timeText, dialer, secretFile, outliers},
+		"cluster/gate":    {pacing},
+		"cluster":         {"cluster/journal", "cluster/gate", waitingRules, pacing, sizing, timeText, dialer, secretFile, outliers},
 		"session":         {"cluster/journal", "cluster/gate", passwordHash},
 		passwordHash:      {},
-		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, conditions, dialer, identityClient},
-		waitingRules:      {"cluster/gate", "cluster/journal"},
+		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, pacing, conditions, dialer, identityClient},
+		waitingRules:      {pacing, "cluster/journal"},
+		pacing:            {},
 		sizing:            {"cluster/gate"},
 		conditions:        {"cluster"}, // for phrases
 		identityClient:    {"cluster", conditions},
@@ -151,7 +155,7 @@ func TestImportsRunOneWay(t *testing.T) {
 func TestPurePackagesHoldNoGoroutineClockSocketFileOrRandomNumber(t *testing.T) {
 	imports := []string{"os", "net", "sync", "math/rand", "math/rand/v2", "crypto/rand", "runtime", "context", "log", "log/slog", "syscall", "unsafe"}
 	clock := []string{"Now", "Since", "Until", "After", "AfterFunc", "Sleep", "Tick", "NewTimer", "NewTicker"}
-	for _, p := range list(t, "./cluster/journal", "./cluster/gate", "./cluster/scaling/expansion", "./cluster/verdict", "./cluster/capacity", "./"+waitingRules, "./"+sizing, "./"+conditions) {
+	for _, p := range list(t, "./cluster/journal", "./cluster/gate", "./cluster/scaling/expansion", "./cluster/verdict", "./cluster/capacity", "./"+waitingRules, "./"+pacing, "./"+sizing, "./"+conditions) {
 		for _, name := range p.GoFiles {
 			set := token.NewFileSet()
 			file, err := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, 0)

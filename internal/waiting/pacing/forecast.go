@@ -1,9 +1,6 @@
-package gate
+package pacing
 
-import (
-	"math"
-	"time"
-)
+import "time"
 
 // Pace is the expected throughput of the waiting room: how fast its line moves. Rates are in customers called per second,
 // without those who have left.
@@ -74,8 +71,6 @@ func rangeOf(turn, least time.Duration, before float64) (from, to time.Duration)
 	from = turn - time.Duration(before*float64(wide))
 	return from, from + wide
 }
-
-func sound(pace float64) bool { return pace >= paceMin && !math.IsInf(pace, 0) }
 
 // after returns when a number of people will have been called, if calling them begins at a given time from now.
 func (p *Pace) after(people float64, from time.Duration) time.Duration {

@@ -1,4 +1,4 @@
-package gate
+package pacing
 
 import (
 	"math"
@@ -56,11 +56,6 @@ const (
 	RedirectShareMin = 0.05 // the line must keep moving; also the share of a new Room
 	RedirectShareMax = 0.95
 )
-
-// DoorMax was the longest time for which a called customer could be kept out.
-//
-// Deprecated: a called customer comes in at once.
-const DoorMax = 30 * time.Second
 
 // Room is the waiting room. It decides when new customers have to wait outside, and how many of those who wait are called
 // in. A customer who has been let in never waits outside again, and the confirmation may wait at the gate for long. So
@@ -172,9 +167,9 @@ func (r *Room) Pass(now Time, load Load, waiting int, signIns float64) {
 // plan sets how many flows may begin per second. It reports whether more customers have come in than an open room allows.
 func (r *Room) plan(l *Load, passwords, messages flowLimit) (crowded bool) {
 	cost := &r.cost
-	carried := r.free(l) / max(cost.SignIn+cost.View+r.flows.goOn*cost.Confirm, WeightMin)
+	carried := r.free(l) / max(cost.SignIn+cost.View+r.flows.goOn*cost.Confirm, divisorMin)
 	confirms := carried * r.flows.goOn
-	r.queued = l.FlowQueue / max(cost.Confirm, WeightMin)
+	r.queued = l.FlowQueue / max(cost.Confirm, divisorMin)
 	target := clamp(queueTarget/confirms, queueTargetMin, queueTargetMax)
 	if r.queued > max(queueFull*target*confirms, roomHandful) && l.Done > 0 && !l.Halted && !l.Climbs {
 		r.capacity.wasFull(r.flows.mean)
@@ -377,4 +372,3 @@ func (r *Room) Snapshot() RoomSnapshot {
 	}
 }
 
-func durationOf(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }

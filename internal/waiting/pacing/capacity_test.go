@@ -1,4 +1,4 @@
-package gate
+package pacing
 
 import (
 	"math"
@@ -71,31 +71,3 @@ func TestCoreProfile_GivesTheNextRoomCapacityAndTypingTime(t *testing.T) {
 	}
 }
 
-func TestLoad_CountsSeatTimeAndWork(t *testing.T) {
-	g := New(Config{Limit: 2})
-	for ticket := range Ticket(5) {
-		g.Offer(0, Offer{Ticket: ticket + 1, Class: Confirm, Weight: 1, Budget: time.Minute, LetIn: true}, nil)
-	}
-	g.Answer(100*time.Millisecond, 1, 100*time.Millisecond, false, nil)
-	want := Usage{At: 100 * time.Millisecond, Busy: 200 * time.Millisecond, Work: 1, Held: 1, Ceiling: 2}
-	if l := g.Load(); l.Usage != want || l.Done != 1 || l.FlowQueue != 2 {
-		t.Errorf("%+v", l)
-	}
-}
-
-func TestQueueWait_AllowsForTheSeatsOfDebits(t *testing.T) {
-	g := New(Config{Limit: 10, ServiceTime: time.Second, Shares: [Classes]float64{Express: 0.5}})
-	f := func(want time.Duration, wantKnown bool) {
-		t.Helper()
-		if got, known := g.QueueWait(20); got != want || known != wantKnown {
-			t.Errorf("the wait behind twenty is %v, known: %v; want %v, %v", got, known, want, wantKnown)
-		}
-	}
-	f(2*time.Second, true)
-	for ticket := range Ticket(8) {
-		g.Offer(0, Offer{Ticket: ticket + 1, Class: Express, Weight: 1, Budget: time.Minute}, nil)
-	}
-	f(4*time.Second, true)
-	g.SetBreaker(0, true, nil)
-	f(4*time.Second, false)
-}

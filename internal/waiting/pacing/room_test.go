@@ -1,4 +1,4 @@
-package gate
+package pacing
 
 import (
 	"math"
@@ -445,6 +445,7 @@ func TestRoom_IsLimitedBySignIns(t *testing.T) {
 }
 
 func TestEverythingIsBounded_ARoomInRandomHistories(t *testing.T) {
+	const seatsMax = 4096 // the highest limit that a gate can have
 	rapid.Check(t, func(t *rapid.T) {
 		r := NewRoom(FlowCost{SignIn: rapid.Float64Range(0, 2).Draw(t, "sign-in"), View: rapid.Float64Range(0, 2).Draw(t, "view"), Confirm: rapid.Float64Range(0, 2).Draw(t, "confirm")})
 		now := Time(0)
@@ -475,8 +476,8 @@ func TestEverythingIsBounded_ARoomInRandomHistories(t *testing.T) {
 				now += time.Duration(rapid.Int64Range(0, int64(time.Second)).Draw(t, "short"))
 			}
 			load := Load{
-				Seats: rapid.IntRange(1, CeilingMax).Draw(t, "seats"),
-				Taken: rapid.IntRange(0, CeilingMax).Draw(t, "taken"), Usage: Usage{Ceiling: rapid.IntRange(0, CeilingMax).Draw(t, "ceiling")},
+				Seats: rapid.IntRange(1, seatsMax).Draw(t, "seats"),
+				Taken: rapid.IntRange(0, seatsMax).Draw(t, "taken"), Usage: Usage{Ceiling: rapid.IntRange(0, seatsMax).Draw(t, "ceiling")},
 				Done: rapid.Float64Range(0, 1e6).Draw(t, "done"), FlowQueue: rapid.Float64Range(0, 1e4).Draw(t, "queue"),
 				Climbs: rapid.Bool().Draw(t, "climbs"),
 				Others: float64(rapid.IntRange(0, 5000).Draw(t, "others")),
@@ -579,18 +580,3 @@ func TestRoom_FillsAtOnceInASurge(t *testing.T) {
 	}
 }
 
-func TestRoom_IgnoresShortProbeWindowsAtOtherLimits(t *testing.T) {
-	g := New(Config{Seek: true, Ceiling: 64})
-	f := func(point, tried, measured, ceiling, want int) {
-		t.Helper()
-		g.search.best, g.estimate.seats = point, float64(measured)
-		g.limit = g.limit.of(tried, ceiling)
-		if got := g.Load().Seats; got != want {
-			t.Errorf("the room assumes %d seats, want %d", got, want)
-		}
-	}
-	f(20, 15, 20, 64, 20)
-	f(20, 26, 20, 64, 20)
-	f(20, 15, 17, 18, 18)
-	f(8, 8, 16, 64, 16) // the point has come down, and calls still seem to take as long as with sixteen inside
-}

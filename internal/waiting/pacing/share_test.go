@@ -1,35 +1,38 @@
-package gate
+package pacing_test
 
 import (
 	"math"
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"netbank/cluster/gate"
+	"netbank/internal/waiting/pacing"
 )
 
 // twoChannels is a gate and its room in front of a core of 20 seats that does 400 debits a second. Redirect customers come
 // through the room, notice their turn after a second, think for one to five seconds, and nine of ten confirm. Express
 // debits go straight to the gate.
 type twoChannels struct {
-	gate     *Gate
-	room     *Room
+	gate     *gate.Gate
+	room     *pacing.Room
 	rng      *rand.Rand
-	now      Time
-	agenda   map[Time][]func()
-	calls    map[Ticket]Offer
-	ticket   Ticket
+	now      gate.Time
+	agenda   map[gate.Time][]func()
+	calls    map[gate.Ticket]gate.Offer
+	ticket   gate.Ticket
 	waiting  int
 	rejected float64 // part of the debits that the journal rejects once they have their seats
-	done     [Classes]float64
-	refused  [Classes]float64
+	done     [gate.Classes]float64
+	refused  [gate.Classes]float64
 }
 
 const channelsCapacity = 400.0
 
 func newTwoChannels(share float64) *twoChannels {
 	c := &twoChannels{
-		gate: New(Config{Limit: 20}), room: NewRoom(FlowCost{Confirm: 1}), rng: rand.New(rand.NewPCG(1, 2)),
-		agenda: map[Time][]func(){}, calls: map[Ticket]Offer{},
+		gate: gate.New(gate.Config{Limit: 20}), room: pacing.NewRoom(pacing.FlowCost{Confirm: 1}), rng: rand.New(rand.NewPCG(1, 2)),
+		agenda: map[gate.Time][]func(){}, calls: map[gate.Ticket]gate.Offer{},
 	}
 	c.setShare(share)
 	return c
@@ -38,7 +41,8 @@ func newTwoChannels(share float64) *twoChannels {
 // setShare divides the core as a leader does.
 func (c *twoChannels) setShare(share float64) {
 	c.room.SetRedirectShare(share)
-	c.follow(c.gate.SetShares(c.now, [Classes]float64{Express: 1 - c.room.share}, nil, nil))
+	share = max(share, pacing.RedirectShareMin)
+	c.follow(c.gate.SetShares(c.now, [gate.Classes]float64{gate.Express: 1 - share}, nil, nil))
 }
 
 // after calls f between least and most milliseconds from now.
@@ -47,21 +51,21 @@ func (c *twoChannels) after(least, most int, f func(took time.Duration)) {
 	c.agenda[c.now+took] = append(c.agenda[c.now+took], func() { f(took) })
 }
 
-func (c *twoChannels) offer(o Offer) {
+func (c *twoChannels) offer(o gate.Offer) {
 	c.ticket++
 	o.Ticket, o.Weight = c.ticket, 1
 	c.calls[o.Ticket] = o
 	c.follow(c.gate.Offer(c.now, o, nil))
 }
 
-func (c *twoChannels) follow(out []Decision) {
+func (c *twoChannels) follow(out []gate.Decision) {
 	for _, d := range out {
 		class := c.calls[d.Ticket].Class
 		delete(c.calls, d.Ticket)
 		switch {
-		case d.Action == Refuse:
+		case d.Action == gate.Refuse:
 			c.refused[class]++
-		case class == Express && c.rng.Float64() < c.rejected:
+		case class == gate.Express && c.rng.Float64() < c.rejected:
 			c.after(1, 1, func(time.Duration) { c.follow(c.gate.Answer(c.now, d.Ticket, 0, false, nil)) })
 		default:
 			c.after(25, 75, func(took time.Duration) {
@@ -76,7 +80,7 @@ func (c *twoChannels) think() {
 	if c.rng.Float64() < 0.9 {
 		c.after(1000, 5000, func(took time.Duration) {
 			c.room.Confirmed(took)
-			c.offer(Offer{Class: Confirm, Budget: time.Minute, LetIn: true})
+			c.offer(gate.Offer{Class: gate.Confirm, Budget: time.Minute, LetIn: true})
 		})
 	}
 }
@@ -88,14 +92,14 @@ func (c *twoChannels) arrivals(load float64) int {
 
 // run offers both loads for a while, and returns the parts of the capacity that each channel got.
 func (c *twoChannels) run(length time.Duration, redirect, express float64) (gotRedirect, gotExpress float64) {
-	c.done, c.refused = [Classes]float64{}, [Classes]float64{}
+	c.done, c.refused = [gate.Classes]float64{}, [gate.Classes]float64{}
 	for end := c.now + length; c.now < end; c.now += time.Millisecond {
 		for _, f := range c.agenda[c.now] {
 			f()
 		}
 		delete(c.agenda, c.now)
 		for range c.arrivals(express) {
-			c.offer(Offer{Class: Express, Partner: 1, Budget: 5 * time.Second})
+			c.offer(gate.Offer{Class: gate.Express, Partner: 1, Budget: 5 * time.Second})
 		}
 		if c.waiting += c.arrivals(redirect / 0.9); c.now%(10*time.Millisecond) == 0 {
 			c.follow(c.gate.Tick(c.now, nil))
@@ -103,7 +107,7 @@ func (c *twoChannels) run(length time.Duration, redirect, express float64) (gotR
 		}
 	}
 	whole := channelsCapacity * length.Seconds()
-	return c.done[Confirm] / whole, c.done[Express] / whole
+	return c.done[gate.Confirm] / whole, c.done[gate.Express] / whole
 }
 
 func (c *twoChannels) moveLine() {
@@ -132,22 +136,22 @@ func TestRedirectShare_DividesTheCoreAndLendsWhatIsUnused(t *testing.T) {
 		c := newTwoChannels(share)
 		c.run(20*time.Second, redirect, express)
 		gotRedirect, gotExpress := c.run(30*time.Second, redirect, express)
-		if express <= wantExpress && c.refused[Express] > 0.01*c.done[Express] {
-			t.Errorf("with a share of %v and loads of %v and %v, %v debits are refused", share, redirect, express, c.refused[Express])
+		if express <= wantExpress && c.refused[gate.Express] > 0.01*c.done[gate.Express] {
+			t.Errorf("with a share of %v and loads of %v and %v, %v debits are refused", share, redirect, express, c.refused[gate.Express])
 		}
 		if math.Abs(gotRedirect-wantRedirect) > 0.06 || math.Abs(gotExpress-wantExpress) > 0.05 || gotRedirect+gotExpress < 0.94 {
 			t.Errorf("with a share of %v and loads of %v and %v, redirect customers get %.3f of the core and debits %.3f; want %v and %v",
 				share, redirect, express, gotRedirect, gotExpress, wantRedirect, wantExpress)
 		}
-		if c.refused[Confirm] > 0.01*c.done[Confirm] {
-			t.Errorf("with a share of %v and loads of %v and %v, %v customers who were let in are refused", share, redirect, express, c.refused[Confirm])
+		if c.refused[gate.Confirm] > 0.01*c.done[gate.Confirm] {
+			t.Errorf("with a share of %v and loads of %v and %v, %v customers who were let in are refused", share, redirect, express, c.refused[gate.Confirm])
 		}
 	}
 	f(0.5, 3, 5, 0.5, 0.5)
 	f(0.2, 3, 5, 0.2, 0.8)
 	f(0.8, 3, 5, 0.8, 0.2)
 	f(0.9, 3, 5, 0.9, 0.1)
-	f(0, 3, 5, RedirectShareMin, 1-RedirectShareMin)
+	f(0, 3, 5, pacing.RedirectShareMin, 1-pacing.RedirectShareMin)
 	f(0.5, 3, 0.7, 0.5, 0.5)
 
 	f(0.5, 3, 0, 1, 0)
@@ -192,10 +196,10 @@ func TestRedirectShare_RejectedDebitsDoNotCountAsWork(t *testing.T) {
 func TestRedirectShare_IsOfWhatResolveLeaves(t *testing.T) {
 	f := func(resolves float64, rush bool, want float64) {
 		t.Helper()
-		r := NewRoom(FlowCost{Confirm: 1})
+		r := pacing.NewRoom(pacing.FlowCost{Confirm: 1})
 		r.SetRedirectShare(0.5)
-		load := Load{Seats: 10, Taken: 10, SeatTime: 100 * time.Millisecond, Wanted: true, OtherRush: rush} // 100 a second
-		for now := Time(0); now < 10*time.Second; now += 10 * time.Millisecond {
+		load := pacing.Load{Seats: 10, Taken: 10, SeatTime: 100 * time.Millisecond, Wanted: true, OtherRush: rush} // 100 a second
+		for now := gate.Time(0); now < 10*time.Second; now += 10 * time.Millisecond {
 			load.Done++
 			load.Others += resolves / 100
 			load.Resolves = load.Others

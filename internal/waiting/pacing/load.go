@@ -1,6 +1,9 @@
-package gate
+package pacing
 
 import "time"
+
+// Time is the room's clock, which is that of the gate: the time since an arbitrary origin.
+type Time = time.Duration
 
 // FlowCost is what the steps of a customer's flow cost in the core, as weights of offers: 1 is a debit. The weights
 // need not be exact.
@@ -36,26 +39,13 @@ type Load struct {
 	Usage                   Usage
 }
 
-// Load returns the state that the room uses.
-func (g *Gate) Load() Load {
-	return Load{
-		Seats: g.standing(), Taken: g.taken, SeatTime: time.Duration(g.seatTime()), Others: (g.brought[Express] + g.brought[Resolve]).weight(),
-		Resolves: g.brought[Resolve].weight(), Unsent: g.unsent.weight(),
-		OtherQueue: g.queue.workOf[Express].weight(), OtherShare: g.shares[Express],
-		OtherRush:  g.queue.lengthOf[Express] > 0 && g.overloads[Express].later(g.now) > 0,
-		FlowQueue:  (g.queue.workOf[SignIn] + g.queue.workOf[Confirm]).weight(),
-		SignInHeld: 1, ConfirmHeld: 1, Usage: g.usage(),
-		Done: g.done, Wanted: g.wanted(), Halted: g.halted(), Stalls: g.stall,
-		Unasked: g.stalled && !g.breaker && g.own.calls+g.queue.length == 0, Sought: g.search.enabled, Climbs: g.search.climbing,
-	}
+// Usage is the seat time that calls have taken and the work that they got done, since the gate began. Balances and calls
+// of Resolve are left out, because they say little about debits.
+type Usage struct {
+	At      Time          // of the gate's last event
+	Busy    time.Duration // modulo 2^64
+	Work    float64       // by the calls' weights
+	Held    float64       // converts Work to the unit of Load.Done: 1
+	Ceiling int           // the most seats that the gate may come to have
 }
 
-// standing returns the limit that the room uses. When the search tries another limit, the change in how long calls take
-// shows only seconds later. If the room combined the new limit with the old time, each step down would look like a loss
-// of capacity, and some seconds later the core would have too little to do.
-func (g *Gate) standing() int {
-	if !g.search.enabled {
-		return g.limit.seats()
-	}
-	return max(min(g.search.best, g.limit.ceiling), int(g.estimate.seats+0.5))
-}

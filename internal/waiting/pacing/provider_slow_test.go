@@ -1,6 +1,6 @@
 //go:build slow
 
-package gate
+package pacing
 
 import "testing"
 

@@ -1,4 +1,4 @@
-package gate
+package pacing
 
 import "math"
 
@@ -131,7 +131,7 @@ func (a *survivalCurve) prior(age, gone, known, seconds float64) float64 {
 	}
 	// At first there are no data for high ages. But a person who has not gone on long after most others did has
 	// probably left.
-	stays := math.Exp(-known / a.part * max(age*known/max(seconds, WeightMin)-goneAfter, 0))
+	stays := math.Exp(-known / a.part * max(age*known/max(seconds, divisorMin)-goneAfter, 0))
 	left := max(a.after+typingProgress*(a.after-age), typingLeftMin)
 	return max(a.part-gone, 0) * stays * (1 - math.Exp(-1/left))
 }
