@@ -13,10 +13,10 @@ const groupPrior = 8.0
 
 // Group is a part of the people in line who have come one after the other.
 type Group struct {
-	Age    time.Duration // how long ago they came, in the mean
+	Age    time.Duration // The mean time since the group's people came.
 	Places int
-	There  float64 // how many of them still look at their place
-	// TurnedAway is how many of the others were told to leave. They say nothing about how long people stay.
+	There  float64 // People of the group who still look at their place.
+	// TurnedAway is how many people of the group were told to leave. They say nothing about how long people stay.
 	TurnedAway float64
 }
 
@@ -30,47 +30,49 @@ type Turn struct {
 // wait for less time than the number of places ahead suggests. The older groups show what part of the younger ones will
 // still be there when their turn comes.
 type abandonment struct {
-	groups [GroupsMax]Group // oldest first
-	n      int
-	stay   [GroupsMax]float64 // part of the people who are still there at the age of a group
-	fades  float64            // part of the oldest people that leaves per second
+	groups   [GroupsMax]Group   // The groups in line, the oldest first.
+	count    int                // The number of groups in use.
+	survival [GroupsMax]float64 // By group: the part of the people who are still there at its age.
+	hazard   float64            // The part of the oldest people that leaves per second.
 }
 
-// see replaces the groups. The oldest comes first.
-func (c *abandonment) see(groups []Group) {
-	c.n, c.fades = copy(c.groups[:], groups), 0
-	if c.n == 0 {
+// observe replaces the groups. The oldest comes first.
+func (a *abandonment) observe(groups []Group) {
+	a.count = copy(a.groups[:], groups)
+	a.hazard = 0
+	if a.count == 0 {
 		return
 	}
-	oldest := max(c.groups[0].Age, 0)
+	oldest := max(a.groups[0].Age, 0)
 	age := oldest
-	for i := range c.groups[:c.n] {
-		g := &c.groups[i]
+	for i := range a.groups[:a.count] {
+		g := &a.groups[i]
 		age = min(max(g.Age, 0), age)
-		g.Age, g.There = age, min(max(g.There, 0), float64(g.Places))
+		g.Age = age
+		g.There = min(max(g.There, 0), float64(g.Places))
 	}
-	c.learn()
+	a.estimate()
 	half := 0
-	for half < c.n-1 && c.groups[half].Age > oldest/2 {
+	for half < a.count-1 && a.groups[half].Age > oldest/2 {
 		half++
 	}
-	if apart := (oldest - c.groups[half].Age).Seconds(); apart > 0 {
-		c.fades = math.Log(c.stay[half]/c.stay[0]) / apart
+	if apart := (oldest - a.groups[half].Age).Seconds(); apart > 0 {
+		a.hazard = math.Log(a.survival[half]/a.survival[0]) / apart
 	}
 }
 
-// learn estimates stay. Of older people no greater part can be there. Where neighbouring groups say so, it is chance,
+// estimate sets survival. Of older people no greater part can be there. Where neighbouring groups say so, it is chance,
 // and they are taken together (pool adjacent violators, M. Ayer et al., Ann. Math. Stat. 1955).
-func (c *abandonment) learn() {
-	var pools [GroupsMax]struct {
+func (a *abandonment) estimate() {
+	type pool struct {
 		places, there float64
-		end           int
+		end           int // The index after the pool's last group.
 	}
+	var pools [GroupsMax]pool
 	last := -1
-	for i, g := range c.groups[:c.n] {
+	for i, g := range a.groups[:a.count] {
 		last++
-		p := &pools[last]
-		p.places, p.there, p.end = max(float64(g.Places)-g.TurnedAway, g.There)+groupPrior, g.There+groupPrior, i+1
+		pools[last] = pool{places: max(float64(g.Places)-g.TurnedAway, g.There) + groupPrior, there: g.There + groupPrior, end: i + 1}
 		for ; last > 0 && pools[last].there*pools[last-1].places < pools[last-1].there*pools[last].places; last-- {
 			older := &pools[last-1]
 			older.places += pools[last].places
@@ -81,54 +83,57 @@ func (c *abandonment) learn() {
 	i := 0
 	for _, p := range pools[:last+1] {
 		for ; i < p.end; i++ {
-			c.stay[i] = p.there / p.places
+			a.survival[i] = p.there / p.places
 		}
 	}
 }
 
-// people returns how many are still there.
-func (c *abandonment) people() (n float64) {
-	for _, g := range c.groups[:c.n] {
+// present returns how many people are still there.
+func (a *abandonment) present() (n float64) {
+	for _, g := range a.groups[:a.count] {
 		n += g.There
 	}
 	return n
 }
 
-// stays returns the part of the people who are still there at an age.
-func (c *abandonment) stays(age time.Duration) float64 {
-	if beyond := age - c.groups[0].Age; beyond >= 0 {
-		return c.stay[0] * math.Exp(-c.fades*beyond.Seconds())
+// survivalAt returns the part of the people who are still there at an age.
+func (a *abandonment) survivalAt(age time.Duration) float64 {
+	if beyond := age - a.groups[0].Age; beyond >= 0 {
+		return a.survival[0] * math.Exp(-a.hazard*beyond.Seconds())
 	}
-	younger, stay := time.Duration(0), 1.0
-	for i := c.n - 1; i >= 0; i-- {
-		if older := c.groups[i].Age; age < older {
-			return stay + (c.stay[i]-stay)*float64(age-younger)/float64(older-younger)
+	var younger time.Duration
+	survival := 1.0
+	for i := a.count - 1; i >= 0; i-- {
+		if older := a.groups[i].Age; age < older {
+			return survival + (a.survival[i]-survival)*float64(age-younger)/float64(older-younger)
 		}
-		younger, stay = c.groups[i].Age, c.stay[i]
+		younger = a.groups[i].Age
+		survival = a.survival[i]
 	}
-	return stay
+	return survival
 }
 
 // TurnsOf returns the Turns of a line of this pace in which the groups stand, the oldest first.
 func (p *Pace) TurnsOf(groups []Group) [GroupsMax]Turn {
 	var a abandonment
-	a.see(groups)
+	a.observe(groups)
 	return a.turns(p)
 }
 
 // turns returns when the last of each group will be called at a given pace.
-func (c *abandonment) turns(p *Pace) (turns [GroupsMax]Turn) {
-	if !sound(p.PerSecond) {
+func (a *abandonment) turns(p *Pace) (turns [GroupsMax]Turn) {
+	if !validRate(p.PerSecond) {
 		return turns
 	}
-	ahead, after := 0, time.Duration(0)
-	for i, g := range c.groups[:c.n] {
-		staying := func(wait time.Duration) float64 { return g.There * min(c.stays(g.Age+wait)/c.stays(g.Age), 1) }
-		middle := p.after(staying(after)/2, after) // people also leave while their own group is being called
-		there := staying(middle)
-		ahead += g.Places
-		after = max(p.after(there, after), after) // rounding
-		turns[i] = Turn{ahead, after}
+	var last Turn
+	for i, g := range a.groups[:a.count] {
+		staying := func(wait time.Duration) float64 {
+			return g.There * min(a.survivalAt(g.Age+wait)/a.survivalAt(g.Age), 1)
+		}
+		middle := p.calledBy(staying(last.After)/2, last.After) // People also leave while their own group is being called.
+		end := p.calledBy(staying(middle), last.After)
+		last = Turn{Ahead: last.Ahead + g.Places, After: max(end, last.After)} // Rounding must not turn the time back.
+		turns[i] = last
 	}
 	return turns
 }

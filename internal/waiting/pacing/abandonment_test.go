@@ -27,7 +27,7 @@ func TestPace_PeopleWhoLeaveMakeTheWaitShorter(t *testing.T) {
 	f := func(pace Pace, groups []Group, want time.Duration) {
 		t.Helper()
 		var c abandonment
-		c.see(groups)
+		c.observe(groups)
 		pace.Turns = c.turns(&pace)
 		places := 0
 		for _, g := range groups {
@@ -61,10 +61,10 @@ func TestAbandonment_IsNotMisledByChance(t *testing.T) {
 	for i := range groups {
 		groups[i].There *= 0.5 + 0.1*float64(i%2)
 	}
-	c.see(groups)
-	for i := 1; i < c.n; i++ {
-		if c.stay[i] < c.stay[i-1] || math.Abs(c.stay[i]-0.55) > 0.06 {
-			t.Errorf("%v of group %d are still there, after %v of an older one", c.stay[i], i, c.stay[i-1])
+	c.observe(groups)
+	for i := 1; i < c.count; i++ {
+		if c.survival[i] < c.survival[i-1] || math.Abs(c.survival[i]-0.55) > 0.06 {
+			t.Errorf("%v of group %d are still there, after %v of an older one", c.survival[i], i, c.survival[i-1])
 		}
 	}
 }

@@ -19,7 +19,7 @@ func TestCapacity_RisesWithTheWorkAndFallsWithAQueue(t *testing.T) {
 	v.pass(1, 0, 1)
 	v.plans(t, coldRate, "before any answer")
 	v.pass(60, 10, 1)
-	v.plans(t, capacityGrowth*9, "after nine confirmations a second")
+	v.plans(t, growthMax*9, "after nine confirmations a second")
 	v.pass(120, 1000, 1)
 	v.plans(t, 200, "in a rush")
 	v.carries = 50
@@ -70,4 +70,3 @@ func TestCoreProfile_GivesTheNextRoomCapacityAndTypingTime(t *testing.T) {
 		t.Errorf("the next room expects customers to take %v, want %v", got, v.thinks)
 	}
 }
-

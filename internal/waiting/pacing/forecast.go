@@ -6,9 +6,9 @@ import "time"
 // without those who have left.
 type Pace struct {
 	PerSecond float64
-	Guessed   bool          // the line has just closed, so this is a guess
-	SlowFor   time.Duration // how long PerSecond lasts; 0: for good
-	Then      float64       // the rate after that
+	Guessed   bool          // The line has just closed, so PerSecond is a guess.
+	SlowFor   time.Duration // How long PerSecond will last; 0 means for good.
+	Then      float64       // The rate after SlowFor.
 	// Turns says when places in line will be called, the first ones first. The list ends with the first zero. It is empty
 	// if nobody knows who is still there, and then everybody is expected to stay.
 	Turns [GroupsMax]Turn
@@ -16,14 +16,15 @@ type Pace struct {
 
 // Constants of the range of waiting times that customers are shown.
 const (
-	rangeNarrow = 10 * time.Second // width of the range at the turn
-	rangeGrowth = 2                // seconds of width that each second of waiting adds, up to rangeWide
-	rangeWide   = 60 * time.Second // least width for a longer wait
-	rangePart   = 0.4              // its width as a part of its middle, if that is more
-	rangeBefore = 0.3              // part of the range before the expected turn
-	rangeSoon   = 0.05             // part of it before the turn if a slow line recovers now
-	guessOff    = 8.0              // factor by which a guessed pace may be too high
-	paceMin     = 1e-3             // below one customer in a quarter of an hour no time is shown
+	widthAtTurn = 10 * time.Second // The least width of the range when the turn has come.
+	widthGrowth = 2                // Each second of waiting adds so many seconds to the least width, up to widthFar.
+	widthFar    = 60 * time.Second // The least width of the range for a long wait.
+	widthRatio  = 0.4              // The range is as wide as this part of its middle, if that is more than the least width.
+
+	earlyPart         = 0.3  // The part of the range that lies before the expected turn.
+	earlyPartRecovery = 0.05 // The part of the range that lies before the turn if a slow line recovers now.
+	guessErrorMax     = 8.0  // A guessed pace may be too high by this factor.
+
 	// WaitKnownMax is the longest wait that is shown. Beyond it, customers are told only that it is longer.
 	WaitKnownMax = 24 * time.Hour
 )
@@ -38,13 +39,13 @@ const (
 // The range of a slow line begins with its recovery now. Slowness that lasts longer the longer it has lasted is most
 // likely to end soon, so a range of given width contains the turn most often if it begins there.
 func (p Pace) Wait(ahead int) (from, to time.Duration, known bool) {
-	if !sound(p.PerSecond) {
+	if !validRate(p.PerSecond) {
 		return 0, 0, false
 	}
 	if p.Guessed {
-		worst := guessOff * float64(ahead) / p.PerSecond
-		if worst > rangeWide.Seconds() {
-			return 0, rangeWide, false
+		worst := guessErrorMax * float64(ahead) / p.PerSecond
+		if worst > widthFar.Seconds() {
+			return 0, widthFar, false
 		}
 		return 0, leastWidth(durationOf(worst)), true
 	}
@@ -53,30 +54,31 @@ func (p Pace) Wait(ahead int) (from, to time.Duration, known bool) {
 		return 0, 0, false
 	}
 	least := leastWidth(wait)
-	from, to = rangeOf(wait, least, rangeBefore)
-	if soon, late := rangeOf(p.recovered(wait), least, rangeSoon); soon < from {
-		from, to = soon, late
+	from, to = rangeOf(wait, least, earlyPart)
+	if soon, late := rangeOf(p.recovered(wait), least, earlyPartRecovery); soon < from {
+		from = soon
+		to = late
 	}
 	return max(from, 0), to, true
 }
 
 // leastWidth narrows the range as the turn comes near, because the core has less time to change.
 func leastWidth(wait time.Duration) time.Duration {
-	return min(rangeNarrow+rangeGrowth*wait, rangeWide)
+	return min(widthAtTurn+widthGrowth*wait, widthFar)
 }
 
 // rangeOf returns a range of which a given part lies before an expected turn.
 func rangeOf(turn, least time.Duration, before float64) (from, to time.Duration) {
-	wide := max(least, time.Duration(rangePart/(1-rangePart*(0.5-before))*float64(turn)))
-	from = turn - time.Duration(before*float64(wide))
-	return from, from + wide
+	width := max(least, time.Duration(widthRatio/(1-widthRatio*(0.5-before))*float64(turn)))
+	from = turn - time.Duration(before*float64(width))
+	return from, from + width
 }
 
-// after returns when a number of people will have been called, if calling them begins at a given time from now.
-func (p *Pace) after(people float64, from time.Duration) time.Duration {
+// calledBy returns when a number of people will have been called, if calling them begins at a given time from now.
+func (p *Pace) calledBy(people float64, from time.Duration) time.Duration {
 	begins := from.Seconds()
 	ends := begins + people/p.PerSecond
-	if slow := p.SlowFor.Seconds(); sound(p.Then) && ends > slow {
+	if slow := p.SlowFor.Seconds(); validRate(p.Then) && ends > slow {
 		people -= max(slow-begins, 0) * p.PerSecond
 		ends = max(begins, slow) + people/p.Then
 	}
@@ -85,7 +87,7 @@ func (p *Pace) after(people float64, from time.Duration) time.Duration {
 
 // recovered returns how long a wait would be if a slow line became as fast as before now.
 func (p *Pace) recovered(wait time.Duration) time.Duration {
-	if !sound(p.Then) {
+	if !validRate(p.Then) {
 		return wait
 	}
 	slow := min(wait, p.SlowFor)
@@ -106,5 +108,5 @@ func (p *Pace) Expected(ahead int) time.Duration {
 		}
 		last = next
 	}
-	return p.after(float64(ahead-last.Ahead), last.After)
+	return p.calledBy(float64(ahead-last.Ahead), last.After)
 }

@@ -1,14 +1,9 @@
 package pacing
 
-import "math"
-
 const (
-	// passkeySmooth is the time, in seconds, over which the rate of flows without a password is averaged.
-	passkeySmooth = 2.0
-	// passkeyBurst is how many seconds' worth of spare capacity is saved up.
-	passkeyBurst = 0.5
-	// passwordDebt is how many seconds' worth of customers with a password the room makes up for, if too many have come in.
-	passwordDebt = 10.0
+	passkeyWindow   = 2.0  // Seconds over which the rate of flows without a password is averaged.
+	spareDepth      = 0.5  // A bucket of spare capacity holds so many seconds' worth.
+	passwordDebtMax = 10.0 // The room makes up for at most so many seconds' worth of customers with a password who were too many.
 )
 
 // passkeyFlows accounts for customers who sign in by passkey. They cost the core as much as others, and the checking of
@@ -16,67 +11,56 @@ const (
 // the line's pace is of no use to anybody with a password: they may take that much without a turn. Those for whom it
 // is not enough stand in the same line as everybody else.
 type passkeyFlows struct {
-	all    eventRate // flows that turned out to need no password
-	called eventRate // those of them that had taken a turn in the line
-	spare  float64   // flows per second that the core could carry beyond those for which passwords can be checked
-	tokens float64   // flows that may still come in early; negative: too many have
+	all       eventRate // Flows that turned out to need no password.
+	called    eventRate // Flows that needed no password, and had taken a turn in the line.
+	spareRate float64   // Flows per second that the core could carry beyond those who can sign in.
+	tokens    float64   // Flows that may still come in without a turn. It is negative if too many have.
 }
 
-// eventRate is a moving average of events per second.
-type eventRate struct {
-	perSecond float64
-	pending   float64 // events since the last pass
-}
-
-func (e *eventRate) pass(dt, over float64) {
-	e.perSecond += (1 - math.Exp(-dt/over)) * (e.pending/dt - e.perSecond)
-	e.pending = 0
-}
-
-// pass advances the time by dt seconds.
-func (p *passkeyFlows) pass(dt float64, closed bool) {
+// advance moves the time on by dt seconds.
+func (p *passkeyFlows) advance(dt float64, closed bool) {
 	if dt <= 0 {
 		return
 	}
-	p.all.pass(dt, passkeySmooth)
-	p.called.pass(dt, passkeySmooth)
+	p.all.advance(dt, passkeyWindow)
+	p.called.advance(dt, passkeyWindow)
 	if !closed {
 		p.tokens = max(p.tokens, 0)
 	}
-	p.tokens = min(p.tokens+p.spare*dt, max(p.spare*passkeyBurst, 1))
+	p.tokens = min(p.tokens+p.spareRate*dt, max(p.spareRate*spareDepth, 1))
 }
 
-// unhashed returns how many of the flows per second that the room pays for need no password.
-func (p *passkeyFlows) unhashed(closed bool) float64 {
+// exemptRate returns how many of the flows per second that take the room's tokens need no password.
+func (p *passkeyFlows) exemptRate(closed bool) float64 {
 	if closed {
 		return p.called.perSecond
 	}
 	return p.all.perSecond
 }
 
-// entered counts flows that came in without being called.
-func (p *passkeyFlows) entered(n float64, closed bool) {
-	if closed && p.spare > 0 {
+// take counts n flows that came into a closed room without a turn.
+func (p *passkeyFlows) take(n float64) {
+	if p.spareRate > 0 {
 		p.tokens -= n
 	}
 }
 
-func (p *passkeyFlows) open() bool { return p.spare > 0 && p.tokens > 0 }
+func (p *passkeyFlows) available() bool { return p.spareRate > 0 && p.tokens > 0 }
 
-// passwordFlows is the room for customers who have a password, while the line waits for the identity provider. They may
+// passwordFlows accounts for customers who have a password, while the line waits for the identity provider. They may
 // come in without a turn like those with a passkey, as far as their passwords can be checked, too. The room cannot tell
 // who of those without a turn has a password, so all of them count.
 type passwordFlows struct {
-	spare  float64 // flows per second
-	tokens float64
+	spareRate float64 // Flows per second for which both the core and the password checks have room.
+	tokens    float64 // Flows that may still come in without a turn. It is negative if too many have.
 }
 
-// pass advances the time by dt seconds. Debts are bounded, because customers without a password go on adding to them.
-func (p *passwordFlows) pass(dt float64) {
-	p.tokens = clamp(p.tokens+p.spare*dt, -p.spare*passwordDebt, max(p.spare*passkeyBurst, 1))
+// advance moves the time on by dt seconds. Debts are bounded, because customers without a password go on adding to them.
+func (p *passwordFlows) advance(dt float64) {
+	p.tokens = clamp(p.tokens+p.spareRate*dt, -p.spareRate*passwordDebtMax, max(p.spareRate*spareDepth, 1))
 }
 
-func (p *passwordFlows) open() bool { return p.spare > 0 && p.tokens > 0 }
+func (p *passwordFlows) available() bool { return p.spareRate > 0 && p.tokens > 0 }
 
 // UsedPasskey records that a flow has needed no password. called says that it had taken a turn in the line.
 func (r *Room) UsedPasskey(called bool) {

@@ -55,7 +55,7 @@ func twoWays(passwords, passkeys float64) (byPassword, byPasskey, queue float64)
 				}
 			}
 		}
-		v.room.Pass(v.now, v.load, len(line), 20/signInUse)
+		v.room.Pass(v.now, v.load, len(line), 20/signInUtilisation)
 		due := min(v.room.Due(), len(line))
 		v.room.Called(due)
 		for ; due > 0; due, line = due-1, line[1:] {

@@ -1,71 +1,58 @@
 package pacing
 
-import (
-	"math"
-	"slices"
-	"time"
+import "time"
+
+// Constants of the identity provider's rate, tuned in the simulation of provider_test.go.
+const (
+	providerUtilisation = 0.95 // The largest part of the stated rate that is sent.
+	providerIncrease    = 0.01 // The part of the stated rate by which the rate rises each second.
+	providerFloor       = 0.02 // The part of the stated rate that is always sent, to learn when trips are quick again.
+	providerProbeRate   = 0.2  // Departures per second that are always sent, however low the stated rate.
+	providerSlowWait    = 5.0  // From a wait of so many seconds on, the rate follows the returns.
+	providerDownAfter   = 60.0 // After a silence of so many seconds, the provider counts as down.
+	providerLag         = 2.0  // The estimate of the provider's capacity follows the returns within so many seconds' worth.
+	returnsWindow       = 3.0  // Seconds over which returns are averaged.
+	departuresWindow    = 8.0  // Seconds over which departures are averaged: about a trip.
 )
 
-// Constants of the identity provider's pace, tuned in the simulation of its tests. Times without a type are in seconds.
+// Constants of the token bucket of departures.
 const (
-	providerUse      = 0.95 // part of the stated rate that is sent at most
-	providerRise     = 0.01 // part of the stated rate by which the pace rises each second
-	providerFloor    = 0.02 // part of it that is always sent, to learn when trips are quick again
-	providerProbes   = 0.2  // departures per second that are always sent, however low the stated rate
-	providerSlow     = 5.0  // the wait from which the pace follows the returns
-	providerLost     = 60.0 // the silence after which the provider counts as down
-	providerLearns   = 2.0  // seconds' worth of returns in which the estimate of its capacity follows them
-	returnsSmooth    = 3.0
-	departuresSmooth = 8.0 // about a trip
-
-	// The bucket holds bucketDepth seconds' worth of the stated rate and bucketExtra departures, for those who were called
-	// together by chance. Nodes hear late that it is empty, so it can owe up to bucketDebt seconds' worth.
-	bucketDepth, bucketExtra, bucketDebt = 4.0, 20.0, 10.0
-	bucketPulse                          = 250 * time.Millisecond
-
-	tripsOver          = 5 * time.Second
-	tripsMin, tripsMax = 30, 512
-	tripsEvery         = 0.5  // between two estimates
-	tripsQuick         = 0.1  // the quantile that is watched; slow typists do not move it
-	tripsWarm          = 10.0 // for so long the first estimates are too low, since the quickest return first
-	normalFalls        = 10.0 // time constant, so that the first returns of a rush do not become normal
-	normalAfter        = 90.0 // trips that stay slow for so long, whatever the pace, are normal
-
-	shareLag    = 3.0   // from the admission to the departure
-	shareOver   = 20.0  // memory of the share
-	sharePeople = 128.0 // it is never shorter than so many customers, so a quiet night forgets nothing
-	sharePrior  = 2.0   // seconds' worth of customers who are assumed to have departed at first
+	// The bucket holds bucketDepth seconds' worth of the stated rate, and bucketExtra departures for those who were called
+	// together by chance.
+	bucketDepth   = 4.0
+	bucketExtra   = 20.0
+	bucketDebtMax = 10.0                   // The bucket can owe so many seconds' worth, because nodes hear late that it is empty.
+	bucketPeriod  = 250 * time.Millisecond // A bucket that runs low is open for only a part of each period.
 )
 
 // Provider is the bank's identity provider. Unlike a Step it reports no backlog, which shows only in the time that
 // customers take to return from it.
 type Provider struct {
-	PerSecond float64 // sign-ins that it can spare according to an operator; 0: it is not paced
-	Down      bool    // most nodes cannot reach it
+	PerSecond float64 // Sign-ins a second that the provider can spare, according to an operator; 0 if it is not paced.
+	Down      bool    // Most nodes cannot reach the provider.
 }
 
-// providerPace decides how many customers a second are sent to the identity provider.
+// providerLimiter decides how many customers a second are sent to the identity provider.
 //
-// The line calls as many as lead to that pace. Customers whom the line has not paced, as after an outage, meet a token
+// The line calls as many as lead to that rate. Customers whom the line has not paced, as after an outage, meet a token
 // bucket of departures. While that runs low the line calls fewer, so that those who are held go first.
-type providerPace struct {
+type providerLimiter struct {
 	Provider
-	capacity float64 // departures per second while trips are quick
-	pace     float64 // departures per second now
-	tokens   float64
-	binds    bool // it limits the room's rate
+	capacity float64 // Departures per second while trips are quick.
+	rate     float64 // Departures per second now.
+	tokens   float64 // Customers who may depart now. It is negative if too many have.
 
 	trips      tripTimes
 	returns    eventRate
 	departures eventRate
-	unanswered float64 // departures since the last return
-	silentFor  float64 // seconds since those became too many
+	unanswered float64 // Departures since the last return.
+	silentFor  float64 // Seconds for which more than providerSlowWait seconds' worth of departures have been unanswered.
 	share      departingShare
 }
 
 // set takes the provider's state. A new rate is believed until trips say otherwise.
-func (p *providerPace) set(next Provider) {
-	if !sound(next.PerSecond) {
+func (p *providerLimiter) set(next Provider) {
+	if !validRate(next.PerSecond) {
 		next.PerSecond = 0
 	}
 	was := p.PerSecond
@@ -73,107 +60,108 @@ func (p *providerPace) set(next Provider) {
 	if next.PerSecond == was {
 		return
 	}
-	p.capacity = providerUse * p.PerSecond
-	p.pace = p.capacity
+	p.capacity = providerUtilisation * p.PerSecond
+	p.rate = p.capacity
 	if was == 0 {
 		p.tokens = p.depth() / 2
 		p.unanswered = 0
-		p.share.assume(sharePrior * p.PerSecond)
+		p.share.assumeDeparted(sharePrior * p.PerSecond)
 	}
 }
 
 // resume goes on with the flows per second that an earlier leader called. The provider may be slow already, which the
 // first trips cannot show, or few customers may go there.
-func (p *providerPace) resume(flows float64) {
+func (p *providerLimiter) resume(flows float64) {
 	if p.PerSecond == 0 {
 		return
 	}
 	p.capacity = clamp(flows, p.floor(), p.capacity)
-	p.pace = p.capacity
+	p.rate = p.capacity
 	p.share.admitted = p.share.departed * max(flows/p.capacity, 1)
 	p.share.recent = flows * shareLag
 }
 
-func (p *providerPace) depth() float64 { return bucketDepth*p.PerSecond + bucketExtra }
+func (p *providerLimiter) depth() float64 { return bucketDepth*p.PerSecond + bucketExtra }
 
-func (p *providerPace) floor() float64 {
-	return min(max(providerFloor*p.PerSecond, providerProbes), providerUse*p.PerSecond)
+func (p *providerLimiter) floor() float64 {
+	return min(max(providerFloor*p.PerSecond, providerProbeRate), providerUtilisation*p.PerSecond)
 }
 
 // silence returns the seconds' worth of customers who have left since the last return. Unlike the time since then, it
 // stays low while few come.
-func (p *providerPace) silence() float64 { return p.unanswered / p.PerSecond }
+func (p *providerLimiter) silence() float64 { return p.unanswered / p.PerSecond }
 
 // wait estimates for how many seconds a customer who leaves now waits at the provider. Those who return joined its queue
 // when that was shorter, by the ratio of departures to returns.
-func (p *providerPace) wait() float64 {
+func (p *providerLimiter) wait() float64 {
 	growth := max(p.departures.perSecond/max(p.returns.perSecond, 1), 1)
 	return p.trips.delay()*growth + p.silence()
 }
 
-// absent reports whether waiting in line for the provider would be of no use.
-func (p *providerPace) absent() bool { return p.Down || p.silentFor > providerLost }
+// unavailable reports whether waiting in line for the provider would be of no use.
+func (p *providerLimiter) unavailable() bool { return p.Down || p.silentFor > providerDownAfter }
 
 // full reports whether departures are held now. In the time until the leader hears of them, thousands who retry would far
-// overdraw the bucket. So its last quarter is open only for a part of each bucketPulse, which shrinks with the tokens.
-func (p *providerPace) full(now Time) bool {
+// overdraw the bucket. So its last quarter is open only for a part of each bucketPeriod, which shrinks with the tokens.
+func (p *providerLimiter) full(now Time) bool {
 	if p.PerSecond == 0 {
 		return false
 	}
-	left := 4 * p.tokens / p.depth()
-	return p.tokens < 1 || left*left < float64(now%bucketPulse)/float64(bucketPulse)
+	quartersLeft := 4 * p.tokens / p.depth()
+	phase := float64(now%bucketPeriod) / float64(bucketPeriod)
+	return p.tokens < 1 || quartersLeft*quartersLeft < phase
 }
 
-// pass advances the time by dt seconds, and sets the pace.
-func (p *providerPace) pass(now Time, dt float64) {
+// advance moves the time on by dt seconds, and sets the rate.
+func (p *providerLimiter) advance(now Time, dt float64) {
 	if dt <= 0 {
 		return
 	}
-	p.share.pass(dt)
+	p.share.advance(dt)
 	returned := p.returns.pending
-	p.returns.pass(dt, returnsSmooth)
-	p.departures.pass(dt, departuresSmooth)
-	if p.silentFor > 0 { // slow trips become normal only while customers return
+	p.returns.advance(dt, returnsWindow)
+	p.departures.advance(dt, departuresWindow)
+	if p.silentFor > 0 { // Slow trips become normal only while customers return.
 		p.trips.slowFor = 0
 	}
-	p.trips.pass(now, dt)
+	p.trips.advance(now, dt)
 	if p.PerSecond == 0 {
 		return
 	}
-	if p.Down { // so all begins as usual when it is back, and with no more saved up than the line needs
+	if p.Down { // When it is back, all begins as usual, with no more saved up than the line needs.
 		p.unanswered = 0
 		p.tokens = min(p.tokens, p.depth()/2)
 	}
-	if p.silence() > providerSlow {
+	if p.silence() > providerSlowWait {
 		p.silentFor += dt
 	} else {
 		p.silentFor = 0
 	}
-	if p.silentFor > providerLost { // the line is let in, and what was saved up would all go to a provider that does not answer
+	if p.silentFor > providerDownAfter { // The line is let in, and what was saved up would all go to a provider that does not answer.
 		p.tokens = min(p.tokens, bucketExtra)
 	}
 
-	if p.trips.delay() > providerSlow { // it has a backlog, so the returns show what it can do. A silence shows nothing
-		p.capacity += (1 - math.Exp(-returned/(providerLearns*p.PerSecond))) * (p.returns.perSecond - p.capacity)
+	if p.trips.delay() > providerSlowWait { // It has a backlog, so the returns show what it can do. A silence shows nothing.
+		p.capacity += smoothingGain(returned, providerLag*p.PerSecond) * (p.returns.perSecond - p.capacity)
 	} else if p.silentFor == 0 {
-		p.capacity += providerRise * p.PerSecond * dt
+		p.capacity += providerIncrease * p.PerSecond * dt
 	}
-	p.capacity = clamp(p.capacity, p.floor(), providerUse*p.PerSecond)
-	p.pace = p.capacity
-	if wait := p.wait(); wait > providerSlow {
-		p.pace = clamp(p.returns.perSecond*(stepMore-wait/stepDrain.Seconds()), p.floor(), p.capacity)
+	p.capacity = clamp(p.capacity, p.floor(), providerUtilisation*p.PerSecond)
+	p.rate = p.capacity
+	if wait := p.wait(); wait > providerSlowWait {
+		p.rate = clamp(p.returns.perSecond*(stepFactorMax-wait/stepDrainTime.Seconds()), p.floor(), p.capacity)
 	}
-	p.tokens = clamp(p.tokens+p.pace*dt, -bucketDebt*p.PerSecond, p.depth())
+	p.tokens = clamp(p.tokens+p.rate*dt, -bucketDebtMax*p.PerSecond, p.depth())
 }
 
 // limit returns how many flows per second the provider allows.
-func (p *providerPace) limit() flowLimit {
-	if p.PerSecond == 0 || p.absent() {
-		return flowLimit{math.Inf(1), math.Inf(1)}
+func (p *providerLimiter) limit() flowLimit {
+	if p.PerSecond == 0 || p.unavailable() {
+		return unlimited()
 	}
-	share := max(p.share.part(), stepShareMin)
-	unheld := clamp(2*p.tokens/p.depth(), stepLeast, 1)
-	return flowLimit{p.capacity / share, unheld * p.pace / share}
+	share := max(p.share.ratio(), stepShareMin)
+	factor := clamp(2*p.tokens/p.depth(), stepFactorMin, 1) // It falls once the bucket is half empty.
+	return flowLimit{sustainable: p.capacity / share, now: factor * p.rate / share}
 }
 
 // Departed records that customers were sent to the identity provider, and that others or the same were admitted in their
@@ -184,7 +172,7 @@ func (r *Room) Departed(departed, admitted float64) {
 	p.unanswered += departed
 	p.departures.pending += departed
 	p.share.departed += departed
-	if !p.absent() { // otherwise it does not show who would go there
+	if !p.unavailable() { // Otherwise it does not show who would go there.
 		p.share.recent += admitted
 	}
 }
@@ -199,98 +187,3 @@ func (r *Room) Returned(after time.Duration) {
 
 // ProviderFull reports whether no more customers may be sent to the identity provider now, even if they were admitted.
 func (r *Room) ProviderFull() bool { return r.provider.full(r.now) }
-
-// tripTimes tells a queue at the provider from the time that people take to type.
-type tripTimes struct {
-	recent  [tripsMax]trip // a ring; with a slice, Room would not be comparable
-	oldest  int
-	count   int
-	quick   float64 // seconds that the quickest of them took
-	normal  float64 // the same without a queue
-	age     float64 // seconds since the first estimate
-	stale   float64 // seconds since the last one
-	slowFor float64
-}
-
-type trip struct {
-	ended Time
-	took  time.Duration
-}
-
-func (t *tripTimes) add(now Time, took time.Duration) {
-	if t.count == tripsMax {
-		t.dropOldest()
-	}
-	*t.at(t.count) = trip{now, max(took, 0)}
-	t.count++
-}
-
-// at returns the trip that has i older ones.
-func (t *tripTimes) at(i int) *trip { return &t.recent[(t.oldest+i)%tripsMax] }
-
-func (t *tripTimes) dropOldest() {
-	t.oldest = (t.oldest + 1) % tripsMax
-	t.count--
-}
-
-// delay returns by how many seconds trips take longer than is normal.
-func (t *tripTimes) delay() float64 { return max(t.quick-t.normal, 0) }
-
-func (t *tripTimes) pass(now Time, dt float64) {
-	t.stale += dt
-	if t.count < tripsMin {
-		t.stale = 0
-	}
-	if t.stale < tripsEvery {
-		return
-	}
-	for t.count > tripsMin && now-t.at(0).ended > tripsOver {
-		t.dropOldest()
-	}
-	took := make([]time.Duration, t.count)
-	for i := range took {
-		took[i] = t.at(i).took
-	}
-	slices.Sort(took)
-	t.quick = took[int(tripsQuick*float64(len(took)))].Seconds()
-
-	t.age += t.stale
-	if t.delay() > providerSlow {
-		t.slowFor += t.stale
-	} else {
-		t.slowFor = 0
-	}
-	if t.age < tripsWarm || t.slowFor > normalAfter {
-		t.normal = t.quick
-	}
-	t.normal -= (1 - math.Exp(-t.stale/normalFalls)) * max(t.normal-t.quick, 0)
-	t.stale = 0
-}
-
-// departingShare measures the part of the admitted customers who go to the identity provider.
-type departingShare struct {
-	recent   float64 // admitted customers who count only after shareLag, or a rush would seem to begin with nobody going there
-	admitted float64
-	departed float64
-}
-
-// assume counts customers who have all departed.
-func (s *departingShare) assume(n float64) {
-	s.admitted += n
-	s.departed += n
-}
-
-func (s *departingShare) pass(dt float64) {
-	due := (1 - math.Exp(-dt/shareLag)) * s.recent
-	s.recent -= due
-	s.admitted += due
-	s.departed = min(s.departed, s.admitted+s.recent) // those who were held would otherwise count for long
-	if s.admitted > sharePeople {
-		kept := math.Exp(-dt / shareOver)
-		s.admitted *= kept
-		s.departed *= kept
-	}
-}
-
-// part is 0 in a bank without a provider.
-func (s *departingShare) part() float64 { return min(s.departed/max(s.admitted, 1), 1) }

@@ -180,7 +180,7 @@ func TestRoom_DistinguishesLateCustomersFromAbsentOnes(t *testing.T) {
 		if s := v.room.Snapshot(); s.NoShows > 0.4 || s.Tokens > 10 {
 			t.Fatalf("after %v, the estimated share of absent customers is %.2f, and %.0f can be called at once", v.now, s.NoShows, s.Tokens)
 		}
-		if came := v.inside - before; v.now > 10*time.Second && float64(came) > roomMore*20/0.9 {
+		if came := v.inside - before; v.now > 10*time.Second && float64(came) > rateFactorMax*20/0.9 {
 			t.Fatalf("%d come in within a second, after %v", came, v.now)
 		}
 	}
@@ -199,7 +199,7 @@ func TestRoom_SkipsCustomersWhoHaveLeftTheLine(t *testing.T) {
 	before = v.inside
 	v.pass(20, 1000, 1)
 	if came := v.inside - before; came < 300 || came > 1200 {
-		t.Errorf("when customers come again, %d come in within 20 s; the core can serve 440, and up to %.1f times as many may have been called meanwhile", came, roomMore)
+		t.Errorf("when customers come again, %d come in within 20 s; the core can serve 440, and up to %.1f times as many may have been called meanwhile", came, rateFactorMax)
 	}
 }
 
@@ -316,7 +316,7 @@ func TestRoom_NewLeaderTellsPeopleAtOnceHowLongTheyWait(t *testing.T) {
 	load := Load{Seats: 20, Taken: 20, SeatTime: 50 * time.Millisecond}
 	r.Pass(0, load, 1000, 0)
 	r.Close(Pace{PerSecond: 20})
-	for now := Time(0); now < 2*paceAfter*paceWindow; now += 10 * time.Millisecond {
+	for now := Time(0); now < 2*paceWarmUp*paceWindow; now += 10 * time.Millisecond {
 		if now > time.Second {
 			load.SeatTime, load.Done = time.Second, load.Done+0.2
 		}
@@ -349,7 +349,7 @@ func TestRoom_EstimatesWaitsUntilThePaceIsKnown(t *testing.T) {
 	if _, _, known := v.room.Pace().Wait(1000); known {
 		t.Error("when the line closes, a customer far behind is shown a range")
 	}
-	v.pass(paceAfter*paceWindow.Seconds()+1, 100, 1)
+	v.pass(paceWarmUp*paceWindow.Seconds()+1, 100, 1)
 	if from, to, known := v.room.Pace().Wait(1000); !known || from < 20*time.Second || to-from != time.Minute {
 		t.Errorf("after the line has moved for some time, a customer far behind is shown %v to %v, %v", from, to, known)
 	}
@@ -489,7 +489,7 @@ func TestEverythingIsBounded_ARoomInRandomHistories(t *testing.T) {
 			if !sound(s.Rate) || !sound(s.GoOn) || !sound(s.NoShows) || s.NoShows > noShowMax || !sound(s.Pace.PerSecond) || !sound(s.Pace.Then) || s.Pace.SlowFor < 0 || s.Pace.SlowFor > WaitKnownMax || math.IsNaN(s.Tokens) || r.Due() < 0 {
 				t.Fatalf("%+v", s)
 			}
-			if from, to, known := s.Pace.Wait(rapid.IntRange(0, 1<<20).Draw(t, "ahead")); known && (from < 0 || to < from || to-from > max(rangeWide, time.Duration(rangePart*float64(from+to)/2)+time.Second)) {
+			if from, to, known := s.Pace.Wait(rapid.IntRange(0, 1<<20).Draw(t, "ahead")); known && (from < 0 || to < from || to-from > max(widthFar, time.Duration(widthRatio*float64(from+to)/2)+time.Second)) {
 				t.Fatalf("a range of %v to %v", from, to)
 			}
 			last := Turn{}
@@ -540,7 +540,7 @@ func TestRoom_CallsCustomersEvenlyWithinASecond(t *testing.T) {
 	least, most := math.Inf(1), 0.0
 	for range 100 {
 		v.pass(0.01, 100, 1)
-		ready := v.room.flows.ready(v.now)
+		ready := v.room.typing.pending(v.now)
 		least, most = min(least, ready), max(most, ready)
 	}
 	if most > 1.15*least {
@@ -556,7 +556,7 @@ func TestRoom_ClosesSoonInASurgeThatStartsWithFewInside(t *testing.T) {
 	for !v.room.Closed() && v.now < begun+10*time.Second {
 		v.pass(0.1, 140, 1)
 	}
-	if queue := v.load.FlowQueue / v.carries; !v.room.Closed() || queue > queueCloses+1 {
+	if queue := v.load.FlowQueue / v.carries; !v.room.Closed() || queue > overloadTime+1 {
 		t.Errorf("%d customers came in within %v, and %.1f s of work waits; closed: %v", v.inside-before, v.now-begun, queue, v.room.Closed())
 	}
 }
@@ -579,4 +579,3 @@ func TestRoom_FillsAtOnceInASurge(t *testing.T) {
 		t.Errorf("%.1f s of work waited for seats", worst)
 	}
 }
-

@@ -5,97 +5,126 @@ import (
 	"time"
 )
 
-// A step is offered stepMore times its rate, less what works off its backlog within stepDrain. So three seconds' worth
-// waits there, and it does not idle when fewer customers reach it than expected.
+// A step is offered its rate × (stepFactorMax − its wait / stepDrainTime). So three seconds' worth waits there, and it does
+// not idle when fewer customers reach it than expected.
 const (
-	stepMore = 1.1
+	stepFactorMax = 1.1
 	// Customers reach a step up to 20 s after their call. Feedback with that delay oscillates unless it is slower.
-	stepDrain    = 30 * time.Second
-	stepLeast    = 0.1  // the line keeps moving, whatever a node reports
-	stepShareMin = 0.01 // a smaller share cannot be told from chance
+	stepDrainTime = 30 * time.Second
+	stepFactorMin = 0.1  // The least part of its rate that a step is offered, so that the line moves whatever a node reports.
+	stepShareMin  = 0.01 // At least this part of the customers is expected at a step. Less cannot be told from chance.
+)
 
-	stepIdle, stepBehind = 500 * time.Millisecond, 5 * time.Second // waits between which the part of leavers is right
-	leaversGain          = 0.005                                   // per second
-	leaversMax           = 0.5
+// Constants of a dropoutRatio.
+const (
+	stepIdleWait    = 500 * time.Millisecond // The ratio rises while a step that limits the line has a shorter wait.
+	stepBacklogWait = 5 * time.Second        // The ratio falls while the step has a longer wait.
+	dropoutGain     = 0.005                  // The ratio changes by so much each second.
+	dropoutMax      = 0.5                    // The highest ratio.
 )
 
 // Step is something other than the core that customers need after the line, and that has a queue of its own.
 type Step struct {
-	PerSecond float64       // customers whom it can serve; 0 if no limit is known
-	Wait      time.Duration // the time to work off its backlog, at the node where that takes longest
-	Skipped   float64       // part of the customers who do not need it
+	PerSecond float64       // Customers a second whom the step can serve; 0 if no limit is known.
+	Wait      time.Duration // The time to work off its backlog, at the node where that takes longest.
+	Skipped   float64       // The part of the customers who do not need the step.
 }
 
 // Steps are the steps that can slow the line.
 type Steps struct {
-	Passwords Step // Skipped leaves out those for whom Room.UsedPasskey is called, and those who have Departed
-	Messages  Step // one-time codes by text message
+	Passwords Step // Password checks. Its Skipped leaves out those for whom Room.UsedPasskey is called, and those who have Departed.
+	Messages  Step // One-time codes by text message.
 	Provider  Provider
 }
+
+// limiter names what limits the rate of flows.
+type limiter uint8
+
+const (
+	byCore limiter = iota
+	byPasswords
+	byProvider
+	byMessages
+)
 
 // SetSteps tells the room the state of the steps, which holds from the next Pass on. If Pass is given a rate of sign-ins,
 // that replaces Passwords.
 func (r *Room) SetSteps(s Steps) {
 	r.steps = s
-	r.steps.Passwords.Skipped += r.provider.share.part()
+	r.steps.Passwords.Skipped += r.provider.share.ratio()
 	r.provider.set(s.Provider)
 }
 
-// leavers is the part of the customers who would need a step, but leave before it. Nobody reports them. They show when the
-// step idles although the line waits for it.
-type leavers float64
+// dropoutRatio is the part of the customers who would need a step, but leave before it. Nobody reports them. They show when
+// the step idles although the line waits for it.
+type dropoutRatio float64
 
-// learn counts the last dt seconds. goOn is the part of all customers who confirm.
-func (l *leavers) learn(dt float64, wait time.Duration, binds bool, goOn float64) {
-	part := float64(*l)
+// observe counts the last dt seconds. completion is the part of all customers who confirm.
+func (d *dropoutRatio) observe(dt float64, wait time.Duration, limiting bool, completion float64) {
+	ratio := float64(*d)
 	switch {
-	case !binds || wait > stepBehind:
-		part -= leaversGain * dt
-	case wait < stepIdle:
-		part += leaversGain * dt
+	case !limiting || wait > stepBacklogWait:
+		ratio -= dropoutGain * dt
+	case wait < stepIdleWait:
+		ratio += dropoutGain * dt
 	}
-	*l = leavers(clamp(part, 0, min(1-goOn, leaversMax)))
+	*d = dropoutRatio(clamp(ratio, 0, min(1-completion, dropoutMax)))
 }
 
 // flowLimit is how many flows per second a step allows forever, and with its present backlog.
-type flowLimit struct{ lasting, now float64 }
+type flowLimit struct{ sustainable, now float64 }
 
-// limit returns what the step allows if, besides its share, exempt flows per second turn out not to need it.
-func (s Step) limit(exempt float64, gone leavers) flowLimit {
+func unlimited() flowLimit { return flowLimit{math.Inf(1), math.Inf(1)} }
+
+// limit returns what the step allows if, besides those who skip it, exempt flows per second turn out not to need it.
+func (s Step) limit(exempt float64, dropout dropoutRatio) flowLimit {
 	if !(s.PerSecond > 0) {
-		return flowLimit{math.Inf(1), math.Inf(1)}
+		return unlimited()
 	}
-	share := clamp(1-s.Skipped, stepShareMin, 1) * float64(1-gone)
-	offered := s.PerSecond * max(stepMore-s.Wait.Seconds()/stepDrain.Seconds(), stepLeast)
-	return flowLimit{(s.PerSecond + exempt) / share, (offered + exempt) / share}
+	share := s.share() * float64(1-dropout)
+	offered := s.PerSecond * max(stepFactorMax-s.Wait.Seconds()/stepDrainTime.Seconds(), stepFactorMin)
+	return flowLimit{sustainable: (s.PerSecond + exempt) / share, now: (offered + exempt) / share}
 }
 
-// stepLimits returns what each step allows. signIns is the argument of Pass.
+// share returns the part of the customers who need the step.
+func (s Step) share() float64 { return clamp(1-s.Skipped, stepShareMin, 1) }
+
+// stepLimits returns what password checks and text messages allow. signIns is the argument of Pass.
 func (r *Room) stepLimits(dt, signIns float64) (passwords, messages flowLimit) {
-	r.leavers.passwords.learn(dt, r.steps.Passwords.Wait, r.closed && r.signIns && signIns <= 0, r.flows.goOn)
-	r.leavers.messages.learn(dt, r.steps.Messages.Wait, r.closed && r.messages, r.flows.goOn)
-	unhashed := r.passkeys.unhashed(r.closed)
-	passwords = r.steps.Passwords.limit(unhashed, r.leavers.passwords)
-	if signIns > 0 { // nothing is known of a backlog, so none may arise
-		most := signIns*signInUse + unhashed
-		passwords = flowLimit{most, most}
+	r.passwordDropout.observe(dt, r.steps.Passwords.Wait, r.closed && r.limitedBy == byPasswords && signIns <= 0, r.typing.completion)
+	r.messageDropout.observe(dt, r.steps.Messages.Wait, r.closed && r.limitedBy == byMessages, r.typing.completion)
+	exempt := r.passkeys.exemptRate(r.closed)
+	passwords = r.steps.Passwords.limit(exempt, r.passwordDropout)
+	if signIns > 0 { // Nothing is known of a backlog, so none may arise.
+		rate := signIns*signInUtilisation + exempt
+		passwords = flowLimit{sustainable: rate, now: rate}
 	}
-	return passwords, r.steps.Messages.limit(0, r.leavers.messages)
+	return passwords, r.steps.Messages.limit(0, r.messageDropout)
 }
 
-// limitBySteps sets the rates, and which step binds. The core can carry so many flows per second, and wants so many now.
-func (r *Room) limitBySteps(carried, wanted float64, passwords, messages flowLimit) {
+// signInUtilisation is the part of the password checks that is handed out if nodes report no backlog.
+const signInUtilisation = 0.95
+
+// limitBySteps sets the rates, and what limits them. The core can carry coreRate flows per second, and wants wanted now.
+func (r *Room) limitBySteps(coreRate, wanted float64, passwords, messages flowLimit) {
 	provider := r.provider.limit()
 	signIns := min(passwords.now, provider.now)
-	r.lasting = min(carried, passwords.lasting, provider.lasting, messages.lasting)
+	r.sustainableRate = min(coreRate, passwords.sustainable, provider.sustainable, messages.sustainable)
 	r.rate = min(wanted, signIns, messages.now)
-	r.signIns = passwords.now < min(wanted, provider.now, messages.now)
-	r.provider.binds = !r.signIns && provider.now < min(wanted, messages.now)
-	r.messages = !r.signIns && !r.provider.binds && messages.now < wanted
-	r.passkeys.spare = max(min(wanted, carried, messages.now)-signIns, 0)
-	r.passwords.spare = 0
-	if r.provider.binds {
-		unusedChecks := (passwords.now - provider.now) * clamp(1-r.steps.Passwords.Skipped, stepShareMin, 1)
-		r.passwords.spare = min(r.passkeys.spare, unusedChecks)
+	switch {
+	case passwords.now < min(wanted, provider.now, messages.now):
+		r.limitedBy = byPasswords
+	case provider.now < min(wanted, messages.now):
+		r.limitedBy = byProvider
+	case messages.now < wanted:
+		r.limitedBy = byMessages
+	default:
+		r.limitedBy = byCore
+	}
+	r.passkeys.spareRate = max(min(wanted, coreRate, messages.now)-signIns, 0)
+	r.passwords.spareRate = 0
+	if r.limitedBy == byProvider {
+		unusedChecks := (passwords.now - provider.now) * r.steps.Passwords.share()
+		r.passwords.spareRate = min(r.passkeys.spareRate, unusedChecks)
 	}
 }
