@@ -10,6 +10,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/stream"
 	"netbank/cluster/stream/wire"
+	"netbank/internal/waiting/presence"
 )
 
 var (
@@ -34,7 +35,7 @@ type followerSession struct {
 	flowsTaken     uint64               // part of flows that this leader has counted
 	signIns        float64              // passwords that it reports to be able to check per second
 	steps          nodeSteps            // its password checks and messages
-	presence       lanePresence         // customers in line who poll there; nil if it has not reported them
+	presence       presence.ByLane      // customers in line who poll there; nil if it has not reported them
 	presenceAt     gate.Time            // when it last reported them
 	disconnectedAt gate.Time            // when link became nil
 	reported       bool                 // it has reported its calls inside the core

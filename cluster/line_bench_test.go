@@ -78,7 +78,8 @@ func benchmarkLeadersLine(b *testing.B, fair bool, partners uint32, partnerOf fu
 	defer clear(l.sessions)
 	for b.Loop() {
 		b.StopTimer()
-		reports := r.node.presence.report(r.node.Now(), new(r.node.Line())) // the followers' work
+		line := r.node.Line()
+		reports := r.node.presence.Report(r.node.Now(), line.Watermark, line.Lanes) // the followers' work
 		b.StartTimer()
 		r.keepLineForASecond(l, reports)
 	}

@@ -51,7 +51,7 @@ func (lc *lineController) callLanes(m *journal.Machine, due int) (moves []*comma
 	}
 	c.scheduler.Call(due, c.backlogs, func(id journal.LineLane, turns int) float64 {
 		lane := m.LanePlaces(id)
-		to, left := lc.presence[id].call(lane, lc.lastCall(lane), turns)
+		to, left := lc.presence[id].Call(lane, lc.lastCall(lane), turns)
 		moves = append(moves, &command.MoveLane{Partner: uint32(id.Partner), Preferred: id.Preferred, WatermarkMs: int64(to)})
 		gone += left
 		return float64(lane.Ahead(to)) - left
@@ -107,8 +107,7 @@ func (lc *lineController) countLanes(m *journal.Machine) []waiting.Lane {
 	for places := range m.Lanes() {
 		lane := waiting.Lane{Backlog: waiting.Backlog{ID: places.Lane(), Places: places.Len()}, Watermark: places.Watermark(), People: places.Len()}
 		if present := lc.presence[lane.ID]; present != nil {
-			people := present.people(places, placeMax) - present.people(places, lane.Watermark)
-			lane.People = min(int(math.Round(people)), lane.Places)
+			lane.People = min(int(math.Round(present.Present(places))), lane.Places)
 		}
 		lanes = append(lanes, lane)
 	}

@@ -121,7 +121,7 @@ func TestFairLine_ThoseWhoHaveLeftCostTheirPartnerNothing(t *testing.T) {
 func TestFairLine_ThoseWhoStayInALongLaneAreNotTakenForLeavers(t *testing.T) {
 	withFairLine(t, func(t *testing.T, r *testCluster) {
 		rng := rand.New(rand.NewPCG(1, 2))
-		for range 2 * presencePoints {
+		for range 512 { // twice as many places as a report names
 			r.join(t, saleLane, 1, true)
 			time.Sleep(time.Duration(rng.ExpFloat64() * float64(10*time.Millisecond)))
 		}
@@ -168,23 +168,6 @@ func TestFairLine_TheLeadersSettingIsRecordedAlsoWithoutALine(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestPresence_AShortLaneIsCountedExactlyBesideACrowd(t *testing.T) {
-	var a presenceTracker
-	const crowd, few = 4 * presenceMax, 5
-	for i := range crowd + few {
-		lane := saleLane
-		if i < few {
-			lane = hospitalLane
-		}
-		a.record(lane, payment(i), poll{place: journal.Millis(1 + i), until: 1000}, 0)
-	}
-	lanes := []waiting.Lane{{Backlog: waiting.Backlog{ID: saleLane, Places: crowd}}, {Backlog: waiting.Backlog{ID: hospitalLane, Places: few}}}
-	reports := a.report(0, &Line{Lanes: &waiting.Lanes{Active: lanes}})
-	if a.size > presenceMax || reports[0].People < crowd*9/10 || reports[1].People != few {
-		t.Errorf("%d polls are remembered, and %d and %d people reported", a.size, reports[0].People, reports[1].People)
-	}
 }
 
 func TestLanesSurviveEncoding(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/replica"
 	"netbank/cluster/stream"
+	"netbank/internal/waiting/presence"
 )
 
 // Node is one member of the cluster. It has a copy of the journal and, while it leads, the gate. Its methods are safe
@@ -63,7 +64,7 @@ type Node struct {
 	roomSnapshot   atomic.Pointer[gate.RoomSnapshot]
 	flows          atomic.Uint64 // flows let in without a place in the line
 	flowsLost      atomic.Uint64 // how many these were when this node last lost its leader
-	presence       presenceTracker
+	presence       presence.Tracker
 	refusals       refusalCounts
 	debitRefusals  lastRefusals
 	executors      atomic.Int64 // payments between their permission to be sent and the end of their call

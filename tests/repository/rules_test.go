@@ -64,6 +64,12 @@ const waitingRules = "internal/waiting"
 // pacing is one too, because the gate has aliases for its types.
 const pacing = "internal/waiting/pacing"
 
+// presence is one too, because it alone of the waiting room's packages reads messages between nodes.
+const presence = "internal/waiting/presence"
+
+// wire is one too, because it has nothing but those messages.
+const wire = "cluster/stream/wire"
+
 // sizing is one too, because the leader and the simulator share it.
 const sizing = "internal/sizing"
 
@@ -94,7 +100,7 @@ const passwordHash = "session/derive"
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", pacing, waitingRules, sizing, conditions, timeText, dialer, secretFile, outliers, identityClient, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", wire, "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", pacing, presence, waitingRules, sizing, conditions, timeText, dialer, secretFile, outliers, identityClient, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -107,12 +113,14 @@ func TestImportsRunOneWay(t *testing.T) {
 	allowed := map[string][]string{
 		"cluster/journal": {},
 		"cluster/gate":    {pacing},
-		"cluster":         {"cluster/journal", "cluster/gate", waitingRules, pacing, sizing, timeText, dialer, secretFile, outliers},
+		"cluster":         {"cluster/journal", "cluster/gate", wire, waitingRules, pacing, presence, sizing, timeText, dialer, secretFile, outliers},
 		"session":         {"cluster/journal", "cluster/gate", passwordHash},
 		passwordHash:      {},
 		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, pacing, conditions, dialer, identityClient},
 		waitingRules:      {pacing, "cluster/journal"},
 		pacing:            {},
+		presence:          {waitingRules, pacing, "cluster/journal", wire},
+		wire:              {},
 		sizing:            {"cluster/gate"},
 		conditions:        {"cluster"}, // for phrases
 		identityClient:    {"cluster", conditions},
