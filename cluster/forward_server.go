@@ -79,7 +79,7 @@ func (l *leader) acceptFollower(link *stream.Link, peer stream.Identity) (*follo
 		if len(l.sessions) >= GuestsMax {
 			return nil, errTooManyFollowers
 		}
-		fs = &followerSession{n: l.n, peer: peer, calls: make(map[uint64]*call), steps: nodeSteps{passwords: stepUse{last: l.now}}}
+		fs = &followerSession{n: l.n, peer: peer, calls: make(map[uint64]*call), steps: nodeSteps{passwords: stepUse{lastUsed: l.now}}}
 		l.sessions[peer.Node] = fs
 		l.n.resolver.setIncarnation(peer.Node, peer.Incarnation)
 	}

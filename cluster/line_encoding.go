@@ -54,9 +54,9 @@ func decodeLine(w *wire.Line, last *waiting.Lanes) (l Line, err error) {
 		Fair: w.GetFair(), WaitMax: time.Duration(w.GetWaitMaxMs()) * time.Millisecond,
 		Passwords: w.GetPasswords(), ProviderFull: w.GetProviderFull(),
 	}
-	sound := func(x float64) bool { return x >= 0 && x <= signInsMax }
+	valid := func(x float64) bool { return x >= 0 && x <= signInsMax }
 	slow := w.GetSlowForMs()
-	if !sound(l.Pace.PerSecond) || !sound(l.Pace.Then) || slow < 0 || slow > pacing.WaitKnownMax.Milliseconds() || l.Watermark < 0 {
+	if !valid(l.Pace.PerSecond) || !valid(l.Pace.Then) || slow < 0 || slow > pacing.WaitKnownMax.Milliseconds() || l.Watermark < 0 {
 		return Line{}, fmt.Errorf("%w: an impossible waiting line, with watermark %d and pace %+v", stream.ErrFrame, w.GetWatermarkMs(), l.Pace)
 	}
 	if err := decodeTurns(w.GetTurns(), &l.Pace.Turns); err != nil {
@@ -111,8 +111,8 @@ func decodeLanes(w *wire.Lanes) (*waiting.Lanes, error) {
 	if w == nil {
 		return nil, nil
 	}
-	sound := func(share float64) bool { return share > 0 && share <= 1 }
-	if !sound(w.IdleShare) || w.CommonTier >= journal.Tiers {
+	valid := func(share float64) bool { return share > 0 && share <= 1 }
+	if !valid(w.IdleShare) || w.CommonTier >= journal.Tiers {
 		return nil, fmt.Errorf("%w: impossible lanes, with the share %v and the tier %d", stream.ErrFrame, w.IdleShare, w.CommonTier)
 	}
 	lanes := &waiting.Lanes{Active: make([]waiting.Lane, len(w.Active)), IdleShare: w.IdleShare, CommonTier: uint8(w.CommonTier)}
@@ -122,7 +122,8 @@ func decodeLanes(w *wire.Lanes) (*waiting.Lanes, error) {
 			Backlog:   waiting.Backlog{ID: decodeLaneID(sent), Places: int(sent.GetPlaces())},
 			Watermark: journal.Millis(sent.GetWatermarkMs()), People: int(sent.GetPeople()), Share: sent.GetShare(), MeanShare: sent.GetMeanShare(),
 		}
-		if !sound(l.Share) || !sound(l.MeanShare) || i > 0 && l.ID.Compare(lanes.Active[i-1].ID) <= 0 {
+		outOfOrder := i > 0 && l.ID.Compare(lanes.Active[i-1].ID) <= 0
+		if !valid(l.Share) || !valid(l.MeanShare) || outOfOrder {
 			return nil, fmt.Errorf("%w: an impossible lane %+v", stream.ErrFrame, *l)
 		}
 		if len(sent.Turns) == 0 {

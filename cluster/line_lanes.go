@@ -19,23 +19,23 @@ const forecastEvery = time.Second
 // laneController is the leader's state of a fair line. It begins anew whenever the line closes.
 type laneController struct {
 	scheduler  waiting.Scheduler
-	backlogs   []waiting.Backlog // memory for callLanes
-	forecast   *waiting.Lanes    // nil unless the line is fair and closed
-	encoded    *wire.Lanes       // the same for followers
+	backlogs   []waiting.Backlog // A buffer that callLanes reuses.
+	forecast   *waiting.Lanes    // It is nil unless the line is fair and closed.
+	encoded    *wire.Lanes       // The forecast as it is sent to followers.
 	forecastAt gate.Time
-	last       pacing.Turn // when all who wait will have been called, which is the turn of a visitor without a payment
+	lastTurn   pacing.Turn // When all who wait will have been called, which is the turn of a visitor without a payment.
 }
 
 // recordFairness brings Config.FairLine into the journal, and the journal's mode to all nodes. A closed line keeps its mode.
-func (l *leader) recordFairness(now journal.Line) {
-	if now.Closed {
+func (l *leader) recordFairness(line journal.Line) {
+	if line.Closed {
 		return
 	}
-	if fair := l.n.cfg.FairLine; fair != now.Fair && l.version >= journal.VersionLanes && !l.line.moving {
-		l.proposeMove(&command.MoveLine{Fair: &fair}, 0, float64(now.Waiting))
+	if fair := l.n.cfg.FairLine; fair != line.Fair && l.version >= journal.VersionLanes && !l.line.moving {
+		l.proposeMove(&command.MoveLine{Fair: &fair}, 0, float64(line.Waiting))
 	}
-	if l.n.Line().Fair != now.Fair {
-		l.n.lineState.Store(&Line{Watermark: now.Watermark, Fair: now.Fair})
+	if l.n.Line().Fair != line.Fair {
+		l.n.lineState.Store(&Line{Watermark: line.Watermark, Fair: line.Fair})
 		l.broadcastShedding()
 	}
 }
@@ -69,9 +69,10 @@ func (lc *lineController) lastCall(lane journal.LanePlaces) journal.Millis {
 }
 
 // forecastLanes renews the weights and the forecast when that is due.
-func (l *leader) forecastLanes(now journal.Line, pace *pacing.Pace) {
-	lc, c := &l.line, &l.line.lanes
-	if !now.Fair || !now.Closed {
+func (l *leader) forecastLanes(line journal.Line, pace *pacing.Pace) {
+	lc := &l.line
+	c := &lc.lanes
+	if !line.Fair || !line.Closed {
 		*c = laneController{}
 		return
 	}
@@ -86,17 +87,17 @@ func (l *leader) forecastLanes(now journal.Line, pace *pacing.Pace) {
 	c.forecast = c.scheduler.Forecast(lanes, pace.PerSecond, l.n.Line().Lanes, elapsed)
 	c.forecast.CommonTier = l.n.commonTier()
 
-	c.last = pacing.Turn{Ahead: now.Waiting}
+	c.lastTurn = pacing.Turn{Ahead: line.Waiting}
 	people := 0
 	for i := range lanes {
 		lane := &lanes[i]
 		people += lane.People
-		c.last.After = max(c.last.After, lane.SetTurns(pace, lc.groups[lane.ID]))
+		c.lastTurn.After = max(c.lastTurn.After, lane.SetTurns(pace, lc.groups[lane.ID]))
 	}
 	c.encoded = encodeLanes(c.forecast)
 	var all []pacing.Group
 	if len(lc.groups) > 0 {
-		all = []pacing.Group{{Places: now.Waiting, There: float64(people)}}
+		all = []pacing.Group{{Places: line.Waiting, There: float64(people)}}
 	}
 	lc.room.Stand(all)
 }

@@ -19,8 +19,8 @@ const (
 
 // storedProfile is what the journal has of the core's capacity and of the customers' typing time.
 type storedProfile struct {
-	stored pacing.CoreProfile
-	at     gate.Time // when it was last compared with the room's
+	stored    pacing.CoreProfile
+	checkedAt gate.Time // When the stored profile was last compared with the room's.
 }
 
 // loadProfile tells a new room what earlier leaders have learned.
@@ -28,20 +28,21 @@ func (l *leader) loadProfile() {
 	var p journal.CoreProfile
 	l.n.log.View(func(m *journal.Machine) { p = m.CoreProfile() })
 	stored := pacing.CoreProfile{PerSecond: float64(p.Rate) / 1000, Typing: time.Duration(p.Typing) * time.Millisecond}
-	l.line.profile = storedProfile{stored: stored, at: l.now}
+	l.line.profile = storedProfile{stored: stored, checkedAt: l.now}
 	l.line.room.SetCoreProfile(stored)
 }
 
 // storeProfile writes what the room has learned to the journal, once it has changed enough.
 func (l *leader) storeProfile() {
-	k := &l.line.profile
-	if l.now-k.at < profileStoreEvery || l.version < journal.VersionStatistics {
+	profile := &l.line.profile
+	if l.now-profile.checkedAt < profileStoreEvery || l.version < journal.VersionStatistics {
 		return
 	}
-	k.at = l.now
+	profile.checkedAt = l.now
 	p := l.line.room.CoreProfile()
 	near := func(is, was float64) bool { return math.Abs(is-was) <= profileChangeMin*was }
-	if p.Calls == 0 || near(p.PerSecond, k.stored.PerSecond) && near(p.Typing.Seconds(), k.stored.Typing.Seconds()) {
+	unchanged := near(p.PerSecond, profile.stored.PerSecond) && near(p.Typing.Seconds(), profile.stored.Typing.Seconds())
+	if p.Calls == 0 || unchanged {
 		return
 	}
 	thousandths := func(rate float64) uint32 { return uint32(min(max(1000*rate, 1), 1000*journal.CapacityMax)) }

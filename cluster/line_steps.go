@@ -13,10 +13,10 @@ import (
 const (
 	// stepUsedFor is how long after a customer has needed a step at a node more are expected there.
 	stepUsedFor = 15 * time.Second
-	// arrivalsOver is the time over which the balancer's spread of customers is averaged.
-	arrivalsOver = 5 * time.Second
-	// skippedOver is the number of customers over which the part that skips a step is averaged.
-	skippedOver = 128
+	// arrivalsWindow is the time over which the balancer's spread of customers is averaged.
+	arrivalsWindow = 5 * time.Second
+	// skipRatioWindow is the number of customers over which the part that skips a step is averaged.
+	skipRatioWindow = 128
 	// behindWait is the wait from which a node counts as behind. One without a backlog may get more customers for that very reason.
 	behindWait = 2 * time.Second
 	// fullQueueWait is the least wait that a full queue counts as. A large node runs out of places before it runs out of time.
@@ -25,9 +25,9 @@ const (
 
 // StepLoad is the state at one node of a step after the waiting line.
 type StepLoad struct {
-	PerSecond float64 // customers whom it can serve; 0 if no limit is known
-	Waiting   int     // customers in its queue
-	Places    int     // size of that queue; 0 if the node does not report the step
+	PerSecond float64 // Customers a second whom the step can serve; 0 if no limit is known.
+	Waiting   int     // Customers in the step's queue.
+	Places    int     // The size of the step's queue; 0 if the node does not report the step.
 }
 
 // StepLoads is what a node tells the waiting room.
@@ -36,9 +36,9 @@ type StepLoads struct {
 	// Customers who were let in since the node started, except those who went past a closed line.
 	WithSession, WithoutSession uint64
 
-	HasProvider  bool   // the node is set up for an identity provider
-	ProviderDown bool   // it cannot reach it
-	Departures   uint64 // customers whom it has sent there since it started
+	HasProvider  bool   // The node is set up for an identity provider.
+	ProviderDown bool   // The node cannot reach the provider.
+	Departures   uint64 // Customers whom the node has sent to the provider since it started.
 }
 
 func encodeSteps(s StepLoads) *wire.Steps {
@@ -51,53 +51,56 @@ func encodeSteps(s StepLoads) *wire.Steps {
 	}
 }
 
-func decodeSteps(w *wire.Steps) (s StepLoads, sound bool) {
-	sound = true
+func decodeSteps(w *wire.Steps) (s StepLoads, valid bool) {
+	valid = true
 	decode := func(w *wire.Step) StepLoad {
-		sound = sound && w.GetPerSecond() >= 0 && w.GetPerSecond() <= signInsMax
+		valid = valid && w.GetPerSecond() >= 0 && w.GetPerSecond() <= signInsMax
 		return StepLoad{w.GetPerSecond(), int(w.GetWaiting()), int(w.GetPlaces())}
 	}
 	s = StepLoads{
 		Passwords: decode(w.GetPasswords()), Messages: decode(w.GetMessages()), WithSession: w.GetWithSession(), WithoutSession: w.GetWithoutSession(),
 		HasProvider: w.GetHasProvider(), ProviderDown: w.GetProviderDown(), Departures: w.GetDepartures(),
 	}
-	return s, sound
+	return s, valid
 }
 
 // nodeSteps is what the leader knows of the steps at one node.
 type nodeSteps struct {
-	reported, counted   StepLoads
+	reported            StepLoads // The node's last report.
+	counted             StepLoads // The last report of which the room was told.
 	passwords, messages stepUse
 }
 
 // stepUse is how much a step is used at one node.
 type stepUse struct {
-	last     gate.Time // when a customer last needed it; for passwords at first, when the node came
-	arrivals float64   // customers who have reached it in about arrivalsOver
+	lastUsed gate.Time // When a customer last needed the step. For passwords, it is at first when the node came.
+	arrivals float64   // Customers who have reached the step within about arrivalsWindow.
 }
 
-// skipped is the part of the last customers who did not need a step.
-type skipped float64
+// skipRatio is the part of the last customers who did not need a step.
+type skipRatio float64
 
-func (s *skipped) count(skipping, needing float64) {
+func (s *skipRatio) count(skipping, needing float64) {
 	if n := skipping + needing; n > 0 {
-		*s += skipped((1 - math.Exp(-n/skippedOver)) * (skipping/n - float64(*s)))
+		*s += skipRatio((1 - math.Exp(-n/skipRatioWindow)) * (skipping/n - float64(*s)))
 	}
 }
 
 // stepSum combines the nodes' loads of one step.
 type stepSum struct {
-	all, used float64 // rates of all nodes, and of those to which the balancer sends customers
-	arrivals  float64
-	busiest   float64 // the most seconds of work that those arrivals meant for one node that is behind
-	wait      float64 // the longest, in seconds
+	all      float64 // Customers a second whom all nodes can serve.
+	used     float64 // Customers a second whom those nodes can serve to which the balancer sends any.
+	arrivals float64 // Customers who have reached the step lately.
+	busiest  float64 // The most seconds of work that recent arrivals meant for one node that is behind.
+	wait     float64 // The longest wait at any node, in seconds.
 }
 
 func (s *stepSum) add(now gate.Time, load StepLoad, use stepUse) {
 	if load.PerSecond <= 0 {
 		return
 	}
-	if s.all += load.PerSecond; now-use.last < stepUsedFor {
+	s.all += load.PerSecond
+	if now-use.lastUsed < stepUsedFor {
 		s.used += load.PerSecond
 	}
 	n := max(use.arrivals, 0)
@@ -105,7 +108,8 @@ func (s *stepSum) add(now gate.Time, load StepLoad, use stepUse) {
 	waiting := float64(load.Waiting)
 	wait := max(waiting/load.PerSecond, waiting/float64(max(load.Places, 1))*fullQueueWait.Seconds())
 	work := (n - math.Sqrt(n)) / load.PerSecond // one standard deviation is put down to chance
-	s.wait, s.busiest = max(s.wait, wait), max(s.busiest, work*min(wait/behindWait.Seconds(), 1))
+	s.wait = max(s.wait, wait)
+	s.busiest = max(s.busiest, work*min(wait/behindWait.Seconds(), 1))
 }
 
 // perSecond returns the sum of the rates at the nodes in use. Balancers may send customers to workers first, or none to a
@@ -118,7 +122,7 @@ func (s *stepSum) perSecond() float64 {
 }
 
 // step returns the step of the whole bank. Balancers may ignore the nodes' speeds, so it is full when its busiest node is.
-func (s *stepSum) step(part skipped) pacing.Step {
+func (s *stepSum) step(part skipRatio) pacing.Step {
 	rate := s.perSecond()
 	if s.busiest > 0 {
 		rate = min(rate, s.arrivals/s.busiest)
@@ -129,7 +133,7 @@ func (s *stepSum) step(part skipped) pacing.Step {
 // providerSum combines what the nodes say of the identity provider.
 type providerSum struct {
 	nodes, down        int
-	departed, admitted float64 // since their last reports
+	departed, admitted float64 // Customers who were sent to the provider, and who were let in, since the nodes' last reports.
 }
 
 // add counts a node's report. Its first one has only what happened before this leader knew the node.
@@ -157,33 +161,36 @@ func (s *providerSum) provider(stated int) pacing.Provider {
 
 // passRoom advances the room's time, and tells it the load of the core and of the steps.
 func (l *leader) passRoom(waiting int) {
-	lc, own := &l.line, 0.0
-	kept := math.Exp(-(l.now - lc.passed).Seconds() / arrivalsOver.Seconds())
-	lc.passed = l.now
+	lc := &l.line
+	decay := math.Exp(-(l.now - lc.stepsAt).Seconds() / arrivalsWindow.Seconds())
+	lc.stepsAt = l.now
 	var passwords, messages stepSum
 	var provider providerSum
-	allQueue := true
+	allReportBacklog := true
 	add := func(n *nodeSteps, signIns float64) {
-		now, was := n.reported, n.counted
+		now := n.reported
+		was := n.counted
 		n.counted = now
 		provider.add(&now, &was)
 		lc.noPassword.count(max(float64(now.WithSession)-float64(was.WithSession), 0), max(float64(now.WithoutSession)-float64(was.WithoutSession), 0))
 		// A sign-in is committed after its wait, and a code before.
-		n.passwords.arrivals = kept*n.passwords.arrivals + float64(now.Passwords.Waiting-was.Passwords.Waiting)
-		n.messages.arrivals *= kept
+		n.passwords.arrivals = decay*n.passwords.arrivals + float64(now.Passwords.Waiting-was.Passwords.Waiting)
+		n.messages.arrivals *= decay
 		if now.Passwords.Places == 0 && signIns > 0 {
-			now.Passwords.PerSecond, allQueue = signIns, false
+			now.Passwords.PerSecond = signIns
+			allReportBacklog = false
 		}
 		passwords.add(l.now, now.Passwords, n.passwords)
 		messages.add(l.now, now.Messages, n.messages)
 	}
+	var ownSignIns float64
 	if f := l.n.cfg.SignIns; f != nil {
-		own = f()
+		ownSignIns = f()
 	}
 	if f := l.n.cfg.Steps; f != nil {
 		lc.steps.reported = f()
 	}
-	add(&lc.steps, own)
+	add(&lc.steps, ownSignIns)
 	for _, fs := range l.sessions {
 		if fs.link != nil {
 			add(&fs.steps, fs.signIns)
@@ -192,7 +199,7 @@ func (l *leader) passRoom(waiting int) {
 	lc.room.SetSteps(pacing.Steps{Passwords: passwords.step(lc.noPassword), Messages: messages.step(lc.noMessage), Provider: provider.provider(lc.providerRate)})
 	lc.room.Departed(provider.departed, provider.admitted)
 	signIns := 0.0
-	if !allQueue { // a node of an earlier version refuses passwords instead
+	if !allReportBacklog { // a node of an earlier version refuses passwords instead
 		signIns = passwords.perSecond()
 	}
 	lc.room.Pass(l.now, l.gate.Load(), waiting, signIns)

@@ -10,18 +10,18 @@ import (
 
 // Line is what every node knows of the waiting room's line. All of it is committed or was measured by the leader.
 type Line struct {
-	Closed    bool           // new flows must wait
-	Watermark journal.Millis // all places before this time have been called
-	Waiting   int            // number of places that have not been called
+	Closed    bool           // New customers must wait. The manual calls such a line active.
+	Watermark journal.Millis // All places before this time have been called.
+	Waiting   int            // The number of places that have not been called.
 	Pace      gate.Pace
-	Passkeys  bool          // the line waits for the checking of passwords, and the core has room for customers who need none
-	WaitMax   time.Duration // see Policy.LineWaitMax
-	Fair      bool          // see journal.Line
+	Passkeys  bool          // The line waits for password checks, and the core has room for customers who need none.
+	WaitMax   time.Duration // The longest wait for which a newcomer may join; 0 means no limit.
+	Fair      bool          // Each partner has its own lanes.
 	// Lanes is nil unless the line is fair and closed. The Turns of Pace then hold only for visitors without a payment.
 	Lanes *waiting.Lanes
 
-	Passwords    bool // the line waits for the identity provider, and there is room for customers who have a password
-	ProviderFull bool // as many have been sent to the identity provider as its pace allows, whether the line is closed or not
+	Passwords    bool // The line waits for the identity provider, and there is room for customers who have a password.
+	ProviderFull bool // As many have been sent to the identity provider as its pace allows, whether the line is closed or not.
 }
 
 // Outlook returns what customers can expect in a lane. The zero lane is that of visitors without a payment.

@@ -12,7 +12,7 @@ import (
 // other line has only the zero LineLane.
 type LineLane struct {
 	Partner   PartnerID
-	Preferred bool // for customers of the better tiers
+	Preferred bool // The lane is for customers of the better tiers.
 }
 
 // Compare orders lanes by partner, with the ordinary lane first.
@@ -25,7 +25,7 @@ func (l LineLane) Compare(other LineLane) int {
 
 type laneWatermark struct {
 	id        LineLane
-	watermark Millis // never before that of the line
+	watermark Millis // The lane's watermark, which is never before that of the line.
 }
 
 // LanePlaces are the uncalled places of one lane. They are valid only until the next Apply.
@@ -87,7 +87,8 @@ func (t *tables) laneOf(r *paymentRecord) LineLane {
 // called reports whether a payment's place has been called.
 func (t *tables) called(r *paymentRecord) bool {
 	i, ok := t.findLane(t.laneOf(r))
-	return r.place.at() < t.line.watermark || ok && r.place.at() < t.lanes[i].watermark
+	calledInLane := ok && r.place.at() < t.lanes[i].watermark
+	return r.place.at() < t.line.watermark || calledInLane
 }
 
 func (t *tables) enqueue(r *paymentRecord) {

@@ -22,20 +22,20 @@ const (
 
 // Line is the state of the waiting room's line.
 type Line struct {
-	Closed    bool   // new flows wait for their turn; otherwise they enter at once and get no place
-	Watermark Millis // every place before this time has been called; never goes back
-	Waiting   int    // places that have not been called yet
-	Called    uint64 // places called since the journal began
-	Entered   uint64 // turns taken by called places since the journal began
-	Fair      bool   // each partner has its own lanes, and the limits on payments have reserves
+	Closed    bool   // New flows wait for their turn. Otherwise they enter at once and get no place.
+	Watermark Millis // Every place before this time has been called. It never goes back.
+	Waiting   int    // Places that have not been called yet.
+	Called    uint64 // Places called since the journal began.
+	Entered   uint64 // Turns taken by called places since the journal began.
+	Fair      bool   // Each partner has its own lanes, and the limits on payments have reserves.
 }
 
 // Place is a payment's place in the waiting line.
 type Place struct {
-	At      Millis // the place's time; its lane is served in this order
-	Ahead   int    // exact number of uncalled places before it in its lane
-	Called  bool   // whether it may enter
-	Entered Millis // when it entered, to the second; 0 if it has not
+	At      Millis // The place's time. Its lane is served in this order.
+	Ahead   int    // The exact number of uncalled places before this one in its lane.
+	Called  bool   // The customer may enter.
+	Entered Millis // When the customer entered, to the second; 0 if that has not happened.
 	Lane    LineLane
 }
 
@@ -77,7 +77,7 @@ type lineState struct {
 	called    uint64
 	entered   uint64
 	fair      bool
-	waiting   int // uncalled places of all lanes; no snapshot has this number
+	waiting   int // The uncalled places of all lanes. No snapshot has this number.
 }
 
 // arrive gives a payment its place when its customer first comes while there is a line. The payment keeps this place
@@ -87,8 +87,9 @@ func (m *Machine) arrive(c *command.Arrive, out *Result) {
 		return
 	}
 	r := &m.found.rec
+	needsNoPlace := !m.line.closed && r.place == 0
 	switch {
-	case r.state != StateReceived || r.expires <= m.now || !m.line.closed && r.place == 0:
+	case r.state != StateReceived || r.expires <= m.now || needsNoPlace:
 		m.answer(NotAllowed, out)
 	case r.place != 0:
 		m.answer(Done, out)
@@ -124,10 +125,13 @@ func (m *Machine) enter(c *command.Enter, out *Result) {
 		return
 	}
 	r := &m.found.rec
+	hasTurn := r.place != 0 && m.called(r)
+	mustWait := m.line.closed && !hasTurn
+	enteredLately := r.place.entered() != 0 && m.now-r.place.entered() < PassIdle
 	switch {
-	case r.state != StateReceived || r.expires <= m.now || m.line.closed && (r.place == 0 || !m.called(r)):
+	case r.state != StateReceived || r.expires <= m.now || mustWait:
 		m.answer(NotAllowed, out)
-	case !m.line.closed || r.place.entered() != 0 && m.now-r.place.entered() < PassIdle:
+	case !m.line.closed || enteredLately:
 		m.answer(Done, out)
 	default:
 		r.place = r.place.enter(m.now)
@@ -238,7 +242,8 @@ func (t *tables) readLine(p *parser) bool {
 	once := t.line.watermark == 0
 	t.line.closed = p.atMost(1) == 1
 	t.line.watermark = Millis(p.atMost(uint64(placeAtMax)))
-	t.line.called, t.line.entered = p.uint(), p.uint()
+	t.line.called = p.uint()
+	t.line.entered = p.uint()
 	return once && t.line.watermark > 0
 }
 

@@ -8,13 +8,13 @@ import (
 // placeSet is a sorted multiset of the times of places. It is divided into minutes, so that a place takes two bytes, and a
 // change moves only those of its own minute.
 type placeSet struct {
-	minutes []placeMinute // in order; none is empty
+	minutes []placeMinute // The minutes that have places, in order.
 	len     int
 }
 
 type placeMinute struct {
 	start   Millis
-	offsets []uint16 // from start, in order
+	offsets []uint16 // The milliseconds from start to each place, in order.
 }
 
 // before counts the places before a time.

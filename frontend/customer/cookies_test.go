@@ -37,7 +37,7 @@ func TestAdmittedStaysAdmitted_WhileCookiesGetTheirPrefix(t *testing.T) {
 		h.close(true)
 		for _, prefix := range []bool{true, false, true} { // nodes with and without the setting
 			h.pages.PrefixCookies = prefix
-			h.bank.Skip(passRenew + time.Second)
+			h.bank.Skip(passRenewAge + time.Second)
 			before := v.cookies[securePrefix+passCookie]
 			v.open(link).want(t, 200, h.says("sign-in-title"))
 			if v.cookies[passCookie] != "" || v.cookies[securePrefix+passCookie] == before {

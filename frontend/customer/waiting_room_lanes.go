@@ -14,8 +14,8 @@ const preferredEvery = time.Minute
 
 // The pages for a customer who gets no turn.
 const (
-	pageLineLate = "line-late" // it would leave no time to pay
-	pageLineFull = "line-full" // the wait would be longer than operators allow
+	pageLineLate = "line-late" // The turn would leave no time to pay.
+	pageLineFull = "line-full" // The wait would be longer than operators allow.
 )
 
 // chooseLane sets the lane that a newcomer asks for, or turns the newcomer away.

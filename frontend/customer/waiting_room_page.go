@@ -48,7 +48,8 @@ func (c *Pages) waitingRoom(q *request) {
 		q.signedIn = err == nil
 	}
 	ticket, has := c.usablePass(q)
-	if !c.Line || !c.Bank.Line().Closed || has && ticket.In || q.byPasskey {
+	admitted := has && ticket.In
+	if !c.Line || !c.Bank.Line().Closed || admitted || q.byPasskey {
 		// The customer is let in here, because the next request may reach a node that does not know yet that the line
 		// is open.
 		if q.wantsJSON() || c.requireAdmission(q) {
@@ -58,8 +59,11 @@ func (c *Pages) waitingRoom(q *request) {
 	}
 	told := ticket.To
 	called, ok := c.findOrTakePlace(q, &ticket, has)
+	if ok && q.turnedAway != "" {
+		ok = c.requireUnconfirmed(q)
+	}
 	switch {
-	case !ok || q.turnedAway != "" && !c.requireUnconfirmed(q):
+	case !ok:
 		if q.wantsJSON() { // an API client can do little with the page to which this would lead
 			c.writePlaceJSON(q, placeJSON{State: "unknown", Code: q.refused}, c.pollAfterFault(q))
 		}
@@ -70,7 +74,8 @@ func (c *Pages) waitingRoom(q *request) {
 	case !has || ticket.To != told:
 		c.storePass(q, ticket)
 	}
-	if called && (q.wantsJSON() || !q.QueryArgs().Has("soon")) {
+	justSentHere := !q.wantsJSON() && q.QueryArgs().Has("soon")
+	if called && !justSentHere {
 		c.redirectToTurn(q)
 		return
 	}
@@ -125,16 +130,16 @@ func (c *Pages) redirectToTurn(q *request) {
 
 // placeJSON is what an API client is told about a place in the line. docs/reference/openapi.yaml describes it.
 type placeJSON struct {
-	State       string `json:"state"`                 // waiting, turn, over or unknown
-	Code        string `json:"code,omitempty"`        // why it is unknown or too late, in the one word that pages show
-	Reference   string `json:"reference,omitempty"`   // with which the bank can explain the code
-	Ahead       *int   `json:"ahead,omitempty"`       // people
-	FromSeconds *int   `json:"fromSeconds,omitempty"` // expected wait from now on; absent if it is not known
+	State       string `json:"state"`                 // It is waiting, turn, over or unknown.
+	Code        string `json:"code,omitempty"`        // Why the place is unknown or too late, in the one word that pages show.
+	Reference   string `json:"reference,omitempty"`   // The reference with which the bank can explain Code.
+	Ahead       *int   `json:"ahead,omitempty"`       // The number of people ahead.
+	FromSeconds *int   `json:"fromSeconds,omitempty"` // The expected wait lies between this and ToSeconds. Both are absent if it is not known.
 	ToSeconds   *int   `json:"toSeconds,omitempty"`
-	AsOf        string `json:"asOf,omitempty"` // RFC 3339
+	AsOf        string `json:"asOf,omitempty"` // The time of this answer, in RFC 3339.
 	Expires     string `json:"expires,omitempty"`
-	TooLate     bool   `json:"tooLate,omitempty"` // the turn would leave no time to pay
-	Open        string `json:"open,omitempty"`    // the address to open now: of the turn, or of what became of the payment
+	TooLate     bool   `json:"tooLate,omitempty"` // The turn would leave no time to pay.
+	Open        string `json:"open,omitempty"`    // The address to open now, to take the turn or to see what became of the payment.
 	LookAgain   int    `json:"lookAgainSeconds,omitempty"`
 }
 
@@ -191,11 +196,11 @@ func (c *Pages) pollAfterFault(q *request) time.Duration {
 // waitEstimate is what can be said about a customer's turn.
 type waitEstimate struct {
 	known    bool
-	from, to time.Duration // the range in which the turn is expected, counted from now; meaningless unless known
-	expected time.Duration // the likeliest wait; the same
-	risky    bool          // the payment may expire before the customer has confirmed it
-	nextPoll time.Duration // when the page polls again
-	slowPoll time.Duration // the same, if it is paused or polls slowly
+	from, to time.Duration // The range in which the turn is expected, counted from now. It is meaningless unless known.
+	expected time.Duration // The likeliest wait. It is meaningless unless known.
+	risky    bool          // The payment may expire before the customer has confirmed it.
+	nextPoll time.Duration // When the page polls again.
+	slowPoll time.Duration // When the page polls again if it is paused or polls slowly.
 }
 
 func (c *Pages) estimateWait(q *request) waitEstimate {
@@ -206,7 +211,9 @@ func (c *Pages) estimateWait(q *request) waitEstimate {
 	if q.link != "" { // no page sleeps through its last chance of a turn
 		slack := c.slack(q)
 		last := max((slack - waiting.Notice).Truncate(time.Second), waiting.PollMin)
-		o.risky, o.nextPoll, o.slowPoll = known && to > slack, min(o.nextPoll, last), min(o.slowPoll, last)
+		o.risky = known && to > slack
+		o.nextPoll = min(o.nextPoll, last)
+		o.slowPoll = min(o.slowPoll, last)
 	}
 	o.from, o.to = rounded(from, to)
 	if known {
@@ -216,7 +223,10 @@ func (c *Pages) estimateWait(q *request) waitEstimate {
 }
 
 // The bar of the waiting page is never empty, so that it is recognised as one, and never full, because the page is gone then.
-const progressMin, progressMax = 3, 97
+const (
+	progressMin = 3
+	progressMax = 97
+)
 
 // progress returns how much of a wait is over, in percent. It goes by time, because the ticket does not say how many were
 // ahead at first, and people who leave make that number fall unevenly.
@@ -268,7 +278,8 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 			t.text = "line-visit-paused"
 		}
 	case q.paused():
-		t.text, t.args = "line-paused", []string{"Time", c.at(q, now+journal.Millis(c.slack(q).Milliseconds()), "15:04:05 MST")}
+		t.text = "line-paused"
+		t.args = []string{"Time", c.at(q, now+journal.Millis(c.slack(q).Milliseconds()), "15:04:05 MST")}
 	}
 	if o.risky {
 		t.sentences = []string{c.expiresText(q)}
@@ -284,8 +295,8 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 func (c *Pages) showPlaceJSON(q *request, o *waitEstimate, now journal.Millis) {
 	s := placeJSON{State: "waiting", Ahead: &q.ahead, AsOf: c.at(q, now, time.RFC3339)}
 	if o.known {
-		from, to := int(o.from/time.Second), int(o.to/time.Second)
-		s.FromSeconds, s.ToSeconds = &from, &to
+		s.FromSeconds = new(int(o.from / time.Second))
+		s.ToSeconds = new(int(o.to / time.Second))
 	}
 	if q.link != "" {
 		s.Expires = c.at(q, q.payment.Expires, time.RFC3339)
@@ -295,7 +306,8 @@ func (c *Pages) showPlaceJSON(q *request, o *waitEstimate, now journal.Millis) {
 
 // durationText returns a duration in words.
 func (c *Pages) durationText(q *request, d time.Duration) string {
-	minutes, seconds := int(d/time.Minute), int(d%time.Minute/time.Second)
+	minutes := int(d / time.Minute)
+	seconds := int(d % time.Minute / time.Second)
 	switch {
 	case minutes == 0:
 		return c.text(q, "lasting-seconds", "Seconds", strconv.Itoa(seconds))

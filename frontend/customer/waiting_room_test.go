@@ -245,7 +245,7 @@ func TestLine_WhoSignsInFirstAndThenPaysIsOneFlow(t *testing.T) {
 		w := h.browser()
 		signIn(w)
 		counted(3, "with the next sign-in")
-		h.bank.Skip(visitLasts)
+		h.bank.Skip(visitLifetime)
 		_, link = h.pay()
 		w.open(link).want(t, 200, h.says("confirm-title"))
 		counted(4, "with a payment much later")

@@ -14,27 +14,27 @@ import (
 const LongestMax = 16
 
 const (
-	// A lane wants as many turns as it has had within about demandOver, and enough more to clear its backlog in that time.
-	demandOver = 10 * time.Second
-	// meanShareOver is the memory of Lane.MeanShare.
-	meanShareOver = 3 * time.Minute
+	// A lane wants as many turns as it has had within about demandWindow, and enough more to clear its backlog in that time.
+	demandWindow = 10 * time.Second
+	// meanShareWindow is the memory of Lane.MeanShare.
+	meanShareWindow = 3 * time.Minute
 )
 
 // Lanes is what the leader tells all nodes of the lanes of a fair line. It is immutable.
 type Lanes struct {
-	Active     []Lane  // ordered by ID
-	IdleShare  float64 // the Share of every other lane
-	CommonTier uint8   // the tier with the most customers; those of lower tiers are preferred
+	Active     []Lane  // The lanes that the journal keeps, ordered by ID.
+	IdleShare  float64 // The Share of a lane that is not among Active.
+	CommonTier uint8   // The tier with the most customers. Those of lower tiers are preferred.
 }
 
 // Lane is the state of one lane.
 type Lane struct {
 	Backlog
 	Watermark journal.Millis
-	People    int // of its places, those whose customers are not known to have left
+	People    int // The number of places whose customers are not known to have left.
 	// Share is the part of the line's turns that it would get if it wanted all, and MeanShare the mean of that.
 	Share, MeanShare float64
-	Turns            *[pacing.GroupsMax]pacing.Turn // see pacing.Pace; nil if nobody knows who has left
+	Turns            *[pacing.GroupsMax]pacing.Turn // When the places will be called, as in pacing.Pace; nil if nobody knows who has left.
 }
 
 // Forecast sets the shares of lanes, which must be ordered by ID, in a line that calls perSecond customers. last is the
@@ -46,7 +46,7 @@ func (s *Scheduler) Forecast(lanes []Lane, perSecond float64, last *Lanes, elaps
 	}
 	for i := range lanes {
 		l := &lanes[i]
-		s.partner(l.ID.Partner).lane(l.ID.Preferred).wants += float64(l.People) / demandOver.Seconds()
+		s.partner(l.ID.Partner).lane(l.ID.Preferred).demand += float64(l.People) / demandWindow.Seconds()
 	}
 	demands := make([]Demand, 0, len(s.partners))
 	for _, p := range s.partners {
@@ -56,28 +56,28 @@ func (s *Scheduler) Forecast(lanes []Lane, perSecond float64, last *Lanes, elaps
 		perSecond = 1
 	}
 	division := NewMaxMin(perSecond, demands)
-	kept := math.Exp(-elapsed.Seconds() / meanShareOver.Seconds())
+	decay := math.Exp(-elapsed.Seconds() / meanShareWindow.Seconds())
 	for i := range lanes {
 		l := &lanes[i]
 		p := s.partner(l.ID.Partner)
 		offer := division.Offer(p.demand())
-		l.Share = max(offer-p.lane(!l.ID.Preferred).wants, offer/2) / perSecond
+		l.Share = max(offer-p.lane(!l.ID.Preferred).demand, offer/2) / perSecond
 		l.MeanShare = l.Share
 		if before := last.find(l.ID); before != nil {
-			l.MeanShare = min(kept*before.MeanShare+(1-kept)*l.Share, 1)
+			l.MeanShare = min(decay*before.MeanShare+(1-decay)*l.Share, 1)
 		}
 	}
 	return &Lanes{Active: lanes, IdleShare: division.Offer(Demand{Weight: 1}) / perSecond}
 }
 
 func (l *laneTurns) measure(elapsed time.Duration) {
-	l.rate = (l.rate*demandOver.Seconds() + max(l.called, 0)) / (demandOver + elapsed).Seconds()
+	l.rate = (l.rate*demandWindow.Seconds() + max(l.called, 0)) / (demandWindow + elapsed).Seconds()
 	l.called = 0
-	l.wants = l.rate
+	l.demand = l.rate
 }
 
 func (p *partner) demand() Demand {
-	return Demand{Wants: p.ordinary.wants + p.preferred.wants, Weight: p.weight}
+	return Demand{Wants: p.ordinary.demand + p.preferred.demand, Weight: p.weight}
 }
 
 func (ls *Lanes) find(id LaneID) *Lane {
@@ -154,10 +154,10 @@ func (l *Lane) WaitNow(line *pacing.Pace) (time.Duration, bool) {
 
 // Summary is what operators are shown of one or more lanes.
 type Summary struct {
-	ID      LaneID // zero for several
+	ID      LaneID // The lane, or the zero LaneID for several.
 	Places  int
-	Wait    time.Duration // the longest WaitNow
-	Unknown bool          // nobody can say that
+	Wait    time.Duration // The longest of the lanes' WaitNow.
+	Unknown bool          // Nobody can say how long the wait is.
 }
 
 func (s *Summary) add(l *Lane, line *pacing.Pace) {
@@ -192,7 +192,7 @@ func (ls *Lanes) Summaries(line *pacing.Pace) []Summary {
 type Outlook struct {
 	Places   int
 	Pace     pacing.Pace
-	recovery float64 // how many times as fast the lane has lately been
+	recovery float64 // How many times as fast as now the lane has lately been.
 }
 
 // BestPace returns the pace by which customers stay and poll: the better of the present and the recent one. Otherwise

@@ -13,14 +13,14 @@ type Demand struct{ Wants, Weight float64 }
 // than they want.
 type MaxMin struct {
 	capacity float64
-	steps    []maxMinStep // by level
+	steps    []maxMinStep // The steps, ordered by level.
 }
 
 // maxMinStep is a level at which one more demand is met.
 type maxMinStep struct {
 	level  float64
-	used   float64 // by all at this level
-	weight float64 // of those who want more
+	used   float64 // The capacity that all demands use at this level.
+	weight float64 // The total weight of the demands that want more.
 }
 
 // NewMaxMin divides a capacity among demands.
@@ -32,7 +32,8 @@ func NewMaxMin(capacity float64, demands []Demand) MaxMin {
 	}
 	slices.SortFunc(steps[1:], func(a, b maxMinStep) int { return cmp.Compare(a.level, b.level) })
 	for i := 1; i < len(steps); i++ {
-		last, s := &steps[i-1], &steps[i]
+		last := &steps[i-1]
+		s := &steps[i]
 		s.used = last.used + last.weight*(s.level-last.level)
 		s.weight = max(last.weight-s.weight, 0)
 	}

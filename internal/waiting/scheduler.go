@@ -24,26 +24,27 @@ type Backlog struct {
 type Scheduler struct {
 	weights  map[uint32]float64
 	partners map[journal.PartnerID]*partner
-	virtual  float64 // start tag of the last turn
+	virtual  float64 // The virtual time: the start tag of the last turn.
 	ready    byStart
 }
 
 type partner struct {
 	id       journal.PartnerID
 	weight   float64
-	start    float64 // tag of its next turn
-	virtual  float64 // start tag of the last turn among its lanes
-	expected float64 // customers for whom it has spent turns, and who have not come in
+	start    float64 // The start tag of the partner's next turn.
+	virtual  float64 // The start tag of the last turn among the partner's lanes.
+	expected float64 // Customers for whom the partner has spent turns, and who have not come in.
 
 	ordinary, preferred laneTurns
 }
 
 type laneTurns struct {
-	start float64 // tag of its next turn
-	// During Call: the places without a turn, and those with one.
-	places, turns int
-	// For Forecast: the customers called since the last one, their smoothed rate, and the rate that the lane could use.
-	called, rate, wants float64
+	start  float64 // The start tag of the lane's next turn.
+	places int     // During Call, the places that have no turn yet.
+	turns  int     // During Call, the places that have got a turn.
+	called float64 // Customers who were called since the last Forecast.
+	rate   float64 // Customers called per second, smoothed.
+	demand float64 // Turns per second that the lane could use.
 }
 
 func (p *partner) lane(preferred bool) *laneTurns {
@@ -104,7 +105,8 @@ func (s *Scheduler) divide(due int, backlogs []Backlog) (served []LaneID) {
 	for ; due > 0 && len(s.ready) > 0; due-- {
 		p := s.ready[0]
 		s.virtual = p.start
-		if preferred := p.takeTurn(); p.lane(preferred).turns == 1 {
+		preferred := p.takeTurn()
+		if p.lane(preferred).turns == 1 {
 			served = append(served, LaneID{Partner: p.id, Preferred: preferred})
 		}
 		if p.places() == 0 {
@@ -123,7 +125,8 @@ func (s *Scheduler) divide(due int, backlogs []Backlog) (served []LaneID) {
 
 // takeTurn gives a turn to one of the partner's lanes, and says to which.
 func (p *partner) takeTurn() (preferred bool) {
-	preferred = p.preferred.places > 0 && (p.ordinary.places == 0 || p.preferred.start <= max(p.ordinary.start, p.virtual))
+	preferredIsNext := p.ordinary.places == 0 || p.preferred.start <= max(p.ordinary.start, p.virtual)
+	preferred = p.preferred.places > 0 && preferredIsNext
 	lane := p.lane(preferred)
 	lane.start = max(lane.start, p.virtual)
 	p.virtual = lane.start

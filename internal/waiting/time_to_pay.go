@@ -11,8 +11,8 @@ const (
 	TimeToPay = time.Minute
 	// Notice is how long a page at the front of the line takes to find that it was called.
 	Notice = 2 * time.Second
-	// guessHolds is how far ahead a guessed pace is believed. By then the line may be many times as fast.
-	guessHolds = 30 * time.Second
+	// guessHorizon is how far ahead a guessed pace is believed. By then the line may be many times as fast.
+	guessHorizon = 30 * time.Second
 )
 
 // Slack returns how much longer a customer can wait whose payment expires in left, of a whole lifetime. It sets aside
@@ -43,7 +43,7 @@ func untilTurn(p *pacing.Pace, ahead int) time.Duration {
 	case p.PerSecond <= 0: // the line stands still, and may go on at any moment
 		return Notice
 	case p.Guessed:
-		return min(p.Expected(ahead), guessHolds) + Notice
+		return min(p.Expected(ahead), guessHorizon) + Notice
 	}
 	return p.Expected(ahead) + Notice
 }
