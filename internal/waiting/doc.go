@@ -4,9 +4,10 @@
 //
 // # The whole waiting room
 //
-// While the bank has room, the line is open, and every node lets customers in by itself. When too many are inside, the leader
-// closes the line, which the manual calls active. Then a newcomer takes a place, which is a time, in a lane. A customer is
-// called once the lane's watermark has passed that time.
+// While the bank has room, the line is open, and every node lets customers in by itself. When more come than the core or the
+// sign-in can take, the leader closes the line, which the manual calls active. Then a newcomer takes a place, which is a time,
+// in a lane. A fair line has two lanes for each partner, one of them for customers of the better tiers; any other line is a
+// single lane. A customer is called once the lane's watermark has passed the place.
 //
 //	page ──Arrive──> journal: a place     page ──polls──> presence: who is still there?
 //	                                                           │
@@ -18,7 +19,7 @@
 //
 //	pacing/                  when the line closes and opens, how many are called, and the expected wait; begin with plan.go
 //	presence/                who is still in line, so that those who have left take no turns
-//	scheduler.go             which lanes get the turns
+//	scheduler.go             which partners and lanes get the turns
 //	lanes.go, max_min.go     each lane's share and expected wait
 //	time_to_pay.go           whether a customer may join and stay
 //	poll.go                  when a waiting page polls again
@@ -33,7 +34,7 @@
 //	cluster/line_waiting_room.go         Line, which is what every node knows; line_encoding.go sends it there
 //	cluster/journal/waiting_*.go         places and watermarks, and the commands Arrive, Enter and MoveLine
 //	cluster/gate/load.go, aliases.go     the core's load, and the names by which outside programs reach the pacing
-//	frontend/customer/waiting_room*.go   passes, taking a place and a turn, and the waiting page
+//	frontend/customer/waiting_room*.go   the admitted customer's cookie, taking a place and a turn, and the waiting page
 //	bench/sim/line*.go                   the same room and scheduler in the simulator
 //
 // A customer who has confirmed no longer waits here, but in the gate's queue (cluster/gate/queue.go).

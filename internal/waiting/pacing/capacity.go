@@ -8,7 +8,7 @@ const (
 	knownAfter     = 10.0 // The capacity counts as measured once the core has done so many debits.
 	capacityWindow = 3.0  // Seconds over which the core's work is averaged.
 	capacityLag    = 2.0  // Seconds in which the estimate follows the measured work.
-	smallCoreMax   = 20.0 // A core that does more debits a second answers so often that shorter times will do.
+	smallCoreMax   = 20.0 // A core that does more debits a second answers so often that capacityWindow and capacityLag shrink.
 
 	// A core with free seats is believed to do at most this multiple of what it does now. With 2 the longest waits are
 	// halved, but a large core fills later; with 6 the queue overflows.
@@ -18,7 +18,8 @@ const (
 
 // capacityEstimate is all that the room knows of the core: how much work it can do in a second. That is the work done,
 // divided by the part of the seats that it took. A core with free seats may slow down when they fill, so the estimate rises
-// only to a multiple of the present work. And an adaptive limit may yet rise, so it falls only while calls wait.
+// only to a multiple of the present work. And an adaptive limit may yet rise, so it falls only while calls wait for seats, or
+// if even the ceiling of seats could not do that much.
 type capacityEstimate struct {
 	perSecond     float64  // The estimated capacity, in debits a second.
 	stated        float64  // The capacity that an operator has stated; 0 if nobody has.
@@ -50,7 +51,7 @@ func (c *capacityEstimate) observe(dt float64, l *Load) {
 
 	c.saturatedFor -= dt
 	backlog := l.FlowQueue > overloadTime*c.perSecond
-	if c.saturatedFor <= 0 && !backlog { // With a backlog, the search's next try would make a slow core look well.
+	if c.saturatedFor <= 0 && !backlog { // With a backlog, the gate's next try of more seats would make a slow core look well.
 		c.perSecond = max(c.perSecond, c.stated)
 	}
 	if l.Done < 1 {

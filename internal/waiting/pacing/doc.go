@@ -4,6 +4,10 @@
 // A flow is one customer's way from coming in to the confirmation. Work is measured in debits: 1 is what a debit costs the
 // core. A Room is closed while new customers have to wait; the manual then calls the line active.
 //
+// The gate (package gate) hands out seats, one for each request that may be in the core, and searches for their best number.
+// Flows, also called the redirect channel, share the seats with express debits, which partners make without a sign-in, and with
+// the resolver, which asks the core about payments in doubt.
+//
 //	in line ──Called──> notices ──Knocked, Came──> signs in, types ──Confirmed──> gate's queue ──> core
 //	                       │ no-show                  ▲      │ leaves
 //	                       ▼               Entered ───┘      ▼
@@ -12,13 +16,14 @@
 // # How many are called
 //
 // People take many seconds from their turn to the confirmation, and nobody can predict the core that far ahead. So the room
-// controls how many customers are inside, from the call to the gate's queue. Each Pass does this:
+// controls how many are inside, from the call to the gate's queue, counting those who will confirm. Each tick, Room.Pass does this:
 //
 //  1. It measures the core's capacity, how long customers take, and how many of them confirm.
 //  2. Room.plan, which has the formula, turns that into a rate: more than the core can carry while too few are inside, and
 //     less while too many are. Password checks, the identity provider and text messages each cap that rate.
 //  3. The rate fills a token bucket. One token is one customer who comes in.
-//  4. An open room closes if it is overloaded. A closed one opens when for a second all who wait could have been called.
+//  4. An open room closes if the core is overloaded (see Room.plan), or a step is: then more come in than the bucket has
+//     tokens for. A closed room opens after a second without an overload, in which the tokens sufficed for all who wait.
 //
 // Due is the number of tokens, raised to make up for no-shows. The leader calls that many, and Called takes the tokens.
 //

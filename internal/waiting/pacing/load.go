@@ -5,18 +5,17 @@ import "time"
 // Time is the room's clock, which is that of the gate: the time since an arbitrary origin.
 type Time = time.Duration
 
-// FlowCost is what the steps of a customer's flow cost in the core, as weights of offers: 1 is a debit. The weights
-// need not be exact.
+// FlowCost is what the steps of a customer's flow cost in the core, in debits. The costs need not be exact.
 type FlowCost struct {
 	SignIn  float64
 	View    float64
 	Confirm float64
 }
 
-// Load is the part of the gate's state that the room uses. Work is in debits. Other work is what belongs to no
-// customer's flow: express debits and the calls of Resolve.
+// Load is the gate's state as the room is told it. Work is in debits. Other work is what belongs to no customer's flow: express
+// debits and the calls of Resolve. The room ignores SeatTime, OtherShare, Stalls, Sought, and all of Usage but its Ceiling.
 type Load struct {
-	Seats      int           // The concurrency limit. If it is adaptive, the best one or that under which SeatTime was measured.
+	Seats      int           // The gate's concurrency limit, without the brief changes by which the gate searches for a better one.
 	Taken      int           // Seats in use.
 	SeatTime   time.Duration // The time for which a call of weight 1 holds its seat.
 	Others     float64       // Other work admitted so far, less what was dropped again.

@@ -6,10 +6,10 @@ const (
 	passwordDebtMax = 10.0 // The room makes up for at most so many seconds' worth of customers with a password who were too many.
 )
 
-// passkeyFlows accounts for customers who sign in by passkey. They cost the core as much as others, and the checking of
-// passwords nothing. So they do not count against that. And while a line waits for it, what the core can carry beyond
-// the line's pace is of no use to anybody with a password: they may take that much without a turn. Those for whom it
-// is not enough stand in the same line as everybody else.
+// passkeyFlows accounts for customers who sign in by passkey. They cost the core as much as others, but need no password
+// check, so they do not count against the rate of checks. While that rate limits the line, the core has spare capacity that
+// nobody with a password can use. Customers with a passkey may use it without a turn. Once it is used up, they stand in the
+// same line as everybody else.
 type passkeyFlows struct {
 	all       eventRate // Flows that turned out to need no password.
 	called    eventRate // Flows that needed no password, and had taken a turn in the line.

@@ -1,6 +1,6 @@
 package pacing
 
-// Constants of the target: how many customers should be inside.
+// Constants of the target: how many customers who will confirm should be inside.
 const (
 	// So many confirmations should wait for seats, so that the core does not idle when fewer customers confirm than expected.
 	queueTarget  = 20.0
@@ -10,7 +10,7 @@ const (
 	coldExtra    = 20.0 // Further customers who may be inside while the core's capacity is unknown.
 
 	queueSaturated = 0.7 // A queue of this part of its target shows the core to be full.
-	overloadTime   = 3.0 // An expected queue, or a silence of the core, of more than so many seconds closes the room.
+	overloadTime   = 3.0 // The longest expected queue, and the longest silence of the core, that an open room allows, in seconds.
 )
 
 // Constants of the feedback that steers towards the target.
@@ -26,14 +26,16 @@ const (
 	burstExtra  = 80.0
 )
 
-// plan sets the rate at which flows may begin. It reports whether more customers have come in than an open room allows.
+// plan sets the rate at which flows may begin. It reports whether the core is overloaded, which closes the room.
 //
 // The core can carry
 //
-//	coreRate    = free capacity [debits/s] / cost of a flow [debits]                         [flows/s]
-//	confirmRate = coreRate × the part of the flows that confirms                             [confirmations/s]
+//	flowCost    = SignIn + View + completion × Confirm                                       [debits]
+//	coreRate    = free capacity [debits/s] / flowCost                                        [flows/s]
+//	confirmRate = coreRate × completion                                                      [confirmations/s]
 //
-// By Little's law, it stays full if so many confirmations are on their way:
+// where completion is the part of the flows that confirms. By Little's law, the core stays full if so many confirmations are on
+// their way:
 //
 //	queueTime   = queueTarget / confirmRate, from queueTimeMin to queueTimeMax               [s]
 //	target      = confirmRate × (notice time + typing time + queueTime)                      [confirmations]
@@ -50,6 +52,12 @@ const (
 //
 // There are three exceptions. An unknown core adds coldExtra to the target. A large burst lowers the highest factor to
 // pacedFactor. And while the core is halted, the rate is 0 or probeRate.
+//
+// The core is overloaded after a large burst, or if those who have come in will bring more confirmations than
+//
+//	admittedMax = confirmRate × (typing time + overloadTime), and at least overloadMin       [confirmations]
+//
+// An unknown core adds coldExtra here too. Once the core has been halted for overloadTime, admittedMax is overloadMin.
 func (r *Room) plan(l *Load, passwords, messages flowLimit) (overloaded bool) {
 	flowCost := r.cost.SignIn + r.cost.View + r.typing.completion*r.cost.Confirm
 	coreRate := r.freeCapacity(l) / max(flowCost, divisorMin)
@@ -94,7 +102,7 @@ func (r *Room) plan(l *Load, passwords, messages flowLimit) (overloaded bool) {
 }
 
 // freeCapacity returns the debits per second that are left for flows: what other work does not use, and at least the redirect
-// share. The resolver comes before both channels, so that is a share of what the resolver leaves.
+// share. The resolver comes before flows and express debits, so that is a share of what the resolver leaves.
 func (r *Room) freeCapacity(l *Load) float64 {
 	capacity := r.capacity.planned()
 	guaranteed := max(r.redirectShare*(capacity-r.resolverWork.perSecond), RedirectShareMin*capacity)
@@ -104,7 +112,8 @@ func (r *Room) freeCapacity(l *Load) float64 {
 	return max(capacity-r.otherWork.perSecond, guaranteed)
 }
 
-// noticeTime returns how many seconds pass until a called customer comes in. Those who do not come count as noticePrior.
+// noticeTime returns how many seconds pass until a called customer comes in. No time is measured for those who do not come,
+// so noticePrior stands in for it.
 func (r *Room) noticeTime() float64 {
 	return min(r.notice.completion*r.notice.mean+(1-r.notice.completion)*noticePrior, noticeMax)
 }

@@ -87,11 +87,11 @@ func (p *providerLimiter) floor() float64 {
 	return min(max(providerFloor*p.PerSecond, providerProbeRate), providerUtilisation*p.PerSecond)
 }
 
-// silence returns the seconds' worth of customers who have left since the last return. Unlike the time since then, it
+// silence returns the seconds' worth of departures since the last return. Unlike the time since then, it
 // stays low while few come.
 func (p *providerLimiter) silence() float64 { return p.unanswered / p.PerSecond }
 
-// wait estimates for how many seconds a customer who leaves now waits at the provider. Those who return joined its queue
+// wait estimates for how many seconds a customer who departs now waits at the provider. Those who return joined its queue
 // when that was shorter, by the ratio of departures to returns.
 func (p *providerLimiter) wait() float64 {
 	growth := max(p.departures.perSecond/max(p.returns.perSecond, 1), 1)
@@ -164,8 +164,8 @@ func (p *providerLimiter) limit() flowLimit {
 	return flowLimit{sustainable: p.capacity / share, now: factor * p.rate / share}
 }
 
-// Departed records that customers were sent to the identity provider, and that others or the same were admitted in their
-// turn or through an open line.
+// Departed records how many customers were sent to the identity provider, and how many in all were admitted, in their turn or
+// through an open line. The ratio of the two is the part of the flows that needs the provider.
 func (r *Room) Departed(departed, admitted float64) {
 	p := &r.provider
 	p.tokens -= departed

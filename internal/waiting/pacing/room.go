@@ -14,7 +14,7 @@ const (
 
 	debtMax     = 0.6         // An open room closes when it owes more than so many seconds' worth of the slowest step.
 	overloadMin = 4.0         // So many customers never close the room, and never show the core to be full.
-	openAfter   = time.Second // A closed room opens when for so long all who wait could have been called at once.
+	openAfter   = time.Second // A closed room opens after so long without an overload, and with a token for all who wait.
 )
 
 // Constants of the estimates of what customers do.
@@ -177,7 +177,8 @@ func (r *Room) refill(dt, stepRate float64) {
 		rate = min(stepRate, math.MaxInt32)
 	}
 	depth := max(tokensDepthMin, tokensDepth*r.rate)
-	if r.tokens < depth || !r.closed { // An open room drops what no longer fits, or that would hide a new limit.
+	// When the rate falls, a closed room keeps its tokens. An open one drops the excess, which would delay its closing.
+	if r.tokens < depth || !r.closed {
 		r.tokens = min(r.tokens+rate*dt, depth)
 	}
 }

@@ -32,7 +32,7 @@ type Step struct {
 
 // Steps are the steps that can slow the line.
 type Steps struct {
-	Passwords Step // Password checks. Its Skipped leaves out those for whom Room.UsedPasskey is called, and those who have Departed.
+	Passwords Step // Password checks. Skipped must not include users of passkeys or the provider, whom the room counts itself.
 	Messages  Step // One-time codes by text message.
 	Provider  Provider
 }
@@ -108,9 +108,9 @@ const signInUtilisation = 0.95
 // limitBySteps sets the rates, and what limits them. The core can carry coreRate flows per second, and wants wanted now.
 func (r *Room) limitBySteps(coreRate, wanted float64, passwords, messages flowLimit) {
 	provider := r.provider.limit()
-	signIns := min(passwords.now, provider.now)
+	signInLimit := min(passwords.now, provider.now)
 	r.sustainableRate = min(coreRate, passwords.sustainable, provider.sustainable, messages.sustainable)
-	r.rate = min(wanted, signIns, messages.now)
+	r.rate = min(wanted, signInLimit, messages.now)
 	switch {
 	case passwords.now < min(wanted, provider.now, messages.now):
 		r.limitedBy = byPasswords
@@ -121,7 +121,7 @@ func (r *Room) limitBySteps(coreRate, wanted float64, passwords, messages flowLi
 	default:
 		r.limitedBy = byCore
 	}
-	r.passkeys.spareRate = max(min(wanted, coreRate, messages.now)-signIns, 0)
+	r.passkeys.spareRate = max(min(wanted, coreRate, messages.now)-signInLimit, 0)
 	r.passwords.spareRate = 0
 	if r.limitedBy == byProvider {
 		unusedChecks := (passwords.now - provider.now) * r.steps.Passwords.share()

@@ -110,7 +110,7 @@ func (c *survivalCurve) estimate() {
 	var cumulative, measured, measuredAges float64
 	for age := range density {
 		weight := priorWeight
-		if c.expectsLate { // What is still expected is expected again at every age, and would add up to a tenth too many.
+		if c.expectsLate { // Late people are carried over to the next age. Unless the prior fades faster, they add up to a tenth too many.
 			weight *= priorWeight / (priorWeight + c.reached[age])
 		}
 		people := c.reached[age] + weight
