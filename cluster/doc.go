@@ -53,7 +53,7 @@
 //	health              whether this coordinator keeps up with the journal
 //	forward_            also dialling, accepting and decoding streams
 //	read_               View, the journalReader of coordinators (local) and of workers (remote), its server, and the cache
-//	line_               the waiting room
+//	line_               the leader's part of the waiting room, which netbank/internal/waiting maps
 //	circuit_breaker     for connections to the core, and for balance inquiries
 //	clock               the journal's time
 //
