@@ -221,10 +221,9 @@ func (n *Node) refuseWithdrawn(c *call, budget time.Duration) (*Refusal, error) 
 // counts as one. It is open until the payment is authorised, or the same process says that nothing waits there any more.
 //
 // The attempts of earlier versions name no payment, so the customer must have no open one at all. Customer 0 stands for
-// somebody who has not signed in. Unconfirmed takes at most UnconfirmedWait, and as long as a leader needs to verify that it
-// leads. False means that nothing is certain.
+// somebody who has not signed in. Unconfirmed takes at most UnconfirmedWait. False means that nothing is certain.
 func (n *Node) Unconfirmed(id journal.PaymentID, customer journal.CustomerID) bool {
-	if !n.surelyLeads() && (n.gateTerm.Load() != 0 || !n.Led()) {
+	if !n.Led() {
 		return false
 	}
 	if found, ok := n.catchUp(id, UnconfirmedWait); !ok || found.Waits {

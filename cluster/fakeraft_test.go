@@ -48,6 +48,8 @@ type member struct {
 	lag      atomic.Int64 // of a follower, in ns
 	stall    atomic.Int64 // delays the next check of who leads, in ns
 	thaws    atomic.Int64 // until when the state can neither be read nor changed, in ns since 1970
+	verifyIn atomic.Int64 // how long Verify takes, in ns
+	verifies atomic.Int64 // calls of Verify
 	state    sync.Mutex   // guards the rest
 	leading  bool
 	term     uint64
@@ -268,7 +270,10 @@ func (m *member) Barrier(time.Duration) (uint64, error) {
 	return term, nil
 }
 
+// Verify judges by the moment of the call, like a quorum whose answers take a while to return.
 func (m *member) Verify() (uint64, error) {
+	m.verifies.Add(1)
+	defer time.Sleep(time.Duration(m.verifyIn.Load()))
 	term, leading := m.leads()
 	m.group.mu.Lock()
 	defer m.group.mu.Unlock()

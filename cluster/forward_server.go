@@ -267,22 +267,6 @@ func (rc *remoteCall) reply(c *call) {
 	fs.send(&wire.Message{Body: &wire.Message_Result{Result: r}})
 }
 
-// answerAppliedIndex answers a call of kindApplied with this leader's applied index, and says whether the leader has a
-// confirmation of the call's payment, and which it has of the call's customer.
-func (l *leader) answerAppliedIndex(c *call) {
-	if term, leading := l.n.log.Leadership(); !leading || term != l.term {
-		l.park(c) // leadership has changed; the signal of this is on its way
-		return
-	}
-	c.applied, c.queuedIDs = l.n.log.Stats().AppliedIndex, l.queuedOf(c.customer)
-	if first := l.confirmations[c.payment.Request()]; first != nil && !l.dropIfVoid(first) {
-		c.confirming, c.queueWait = true, l.expectedWait(first)
-	}
-	if c.stage.CompareAndSwap(pending, offered) {
-		c.finish()
-	}
-}
-
 // handleFollowerMessages handles messages from a follower, in their order.
 func (l *leader) handleFollowerMessages(fs *followerSession, link *stream.Link, all []followerMessage) {
 	for _, m := range all {

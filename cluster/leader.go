@@ -46,6 +46,7 @@ type leader struct {
 	arrivals      uint64                         // number of confirmations that were offered to the gate
 	decisions     []gate.Decision
 	quotas        debitQuotas
+	readIndex     readIndexQueue
 
 	parked   []*call // wait for a leader
 	urgent   queue
@@ -142,6 +143,7 @@ func (l *leader) run(stop <-chan struct{}) {
 			l.handle(e)
 		}
 		l.tick()
+		l.startVerification()
 		l.proposeBatches()
 		l.idle()
 		// An armed timer that fires early costs one turn; resetting it at every turn would cost more.
@@ -332,6 +334,7 @@ func (l *leader) stepDown() {
 	l.closeSessions()
 	l.n.followers.Store(nil)
 	l.keepSeatsForNextLeader()
+	l.forwardUnverified()
 	for _, t := range slices.Sorted(maps.Keys(l.calls)) { // so that they reach the next leader in their order
 		if c := l.calls[t]; c.stage.Load() != offered { // never granted; its caller may have given up meanwhile
 			delete(l.calls, t)

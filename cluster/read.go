@@ -172,7 +172,8 @@ func (n *Node) payment(id journal.PaymentID) (p journal.Payment, ok bool) {
 }
 
 // CatchUp waits until this node has applied everything that the leader had applied at some moment during the call. It
-// reports whether that happened within limit, which is cut to WaitMax. On the leading node it returns at once.
+// reports whether that happened within limit, which is cut to WaitMax. It costs the leader a heartbeat, also if that is
+// this node, because a quorum must confirm that it still leads. Simultaneous calls share one.
 func (n *Node) CatchUp(limit time.Duration) bool {
 	_, ok := n.catchUp(journal.PaymentID{}, limit)
 	return ok
