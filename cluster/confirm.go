@@ -95,7 +95,7 @@ func isGranted(v journal.Verdict) bool {
 // awaits confirmation, or if its outcome is not known yet.
 func (n *Node) earlyResult(x *Confirmation, p journal.Payment, ok bool) (done Confirmed, over bool) {
 	switch {
-	case !ok && !n.Leading():
+	case !ok && !n.surelyLeads():
 		return Confirmed{}, false // this copy of the journal may be behind: the leader knows
 	case !ok:
 		return Confirmed{Verdict: journal.NotFound}, true

@@ -49,7 +49,7 @@
 //
 //	api, config, node   types and errors, limits, start and shutdown
 //	submit              commands that need no seat
-//	leader_             also load shedding, the concurrency limit, policy, quotas, versions, housekeeping, transfer and resignation
+//	leader_             also load shedding, the concurrency limit, policy, quotas, versions, the read index, housekeeping, transfer and resignation
 //	health              whether this coordinator keeps up with the journal
 //	forward_            also dialling, accepting and decoding streams
 //	read_               View, the journalReader of coordinators (local) and of workers (remote), its server, and the cache

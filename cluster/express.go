@@ -26,8 +26,8 @@ type ExpressRequest struct {
 type ExpressResult struct {
 	// ID is the id that this call has made. With ErrUnknown, ExpressPayment finds the payment by it.
 	ID journal.PaymentID
-	// Refusal is set if the gate refused, or the partner's quota is used up. Then no payment has the key, and no call
-	// with it is waiting at the leader.
+	// Refusal is set if the gate refused, or the partner's quota is used up. Then this call has done nothing, and the
+	// leader that refused it knew no payment or waiting call with the key. If it had just been replaced, its successor may know one.
 	Refusal *Refusal
 	// Unchecked says that the debit was refused in the same way because the risk engine is silent. Verdict is then NotAllowed.
 	Unchecked bool

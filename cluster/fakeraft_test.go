@@ -50,6 +50,7 @@ type member struct {
 	thaws    atomic.Int64 // until when the state can neither be read nor changed, in ns since 1970
 	verifyIn atomic.Int64 // how long Verify takes, in ns
 	verifies atomic.Int64 // calls of Verify
+	noQuorum atomic.Bool  // Verify fails, although no other member leads
 	state    sync.Mutex   // guards the rest
 	leading  bool
 	term     uint64
@@ -277,7 +278,7 @@ func (m *member) Verify() (uint64, error) {
 	term, leading := m.leads()
 	m.group.mu.Lock()
 	defer m.group.mu.Unlock()
-	if !leading || m.group.leader != m.index || m.group.term != term {
+	if !leading || m.group.leader != m.index || m.group.term != term || m.noQuorum.Load() {
 		return 0, replica.ErrNotLeader
 	}
 	return term, nil

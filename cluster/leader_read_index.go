@@ -37,11 +37,14 @@ func (l *leader) startVerification() {
 	l.n.start(func() {
 		verified, err := l.n.log.Verify()
 		confirmed := err == nil && verified == term
+		if !confirmed {
+			l.n.sleep(leaderPollEvery) // Verify may fail at once, and the calls are then tried again
+		}
 		l.n.inbox.do(func(l *leader) { l.finishVerification(term, confirmed) })
 	})
 }
 
-// finishVerification sends the answers if the quorum has confirmed this leader. Otherwise their calls wait for the next one.
+// finishVerification sends the answers if the quorum has confirmed this leader. Otherwise their calls begin anew.
 func (l *leader) finishVerification(term uint64, confirmed bool) {
 	if l.phase != ready || l.term != term {
 		return // stepDown has passed the calls on
@@ -50,7 +53,7 @@ func (l *leader) finishVerification(term uint64, confirmed bool) {
 	l.readIndex.verifying = nil
 	for _, c := range calls {
 		if !confirmed {
-			l.park(c)
+			l.dispatch(c)
 		} else if c.stage.CompareAndSwap(pending, offered) {
 			c.finish()
 		}

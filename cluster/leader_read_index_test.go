@@ -48,6 +48,13 @@ func atReplacedLeader(t *testing.T, f func(t *testing.T, r *testCluster, n *Node
 func TestRule8_NoNodeSaysNotFoundOnTheWordOfAReplacedLeader(t *testing.T) {
 	atReplacedLeader(t, func(t *testing.T, r *testCluster, n *Node, _ Confirmation) {
 		created := r.create()
+		created.Budget = time.Second
+		if _, ok, err := n.Place(created.Payment, true); ok || !errors.Is(err, ErrUnavailable) {
+			t.Errorf("its place in line: found %v, error %v; want ErrUnavailable", ok, err)
+		}
+		if got, _ := n.Confirm(created); got.Verdict == journal.NotFound {
+			t.Error("its confirmation has the verdict NotFound")
+		}
 		if _, ok, err := n.Payment(created.Payment); ok || !errors.Is(err, ErrUnavailable) {
 			t.Errorf("a payment that the new leader has created: found %v, error %v; want ErrUnavailable", ok, err)
 		}
@@ -90,6 +97,32 @@ func TestCatchUp_GoesToTheNextLeaderIfTheQuorumDoesNotConfirmThisOne(t *testing.
 			})
 		}
 	}
+}
+
+func TestCatchUp_IsAnsweredIfTheQuorumConfirmsTheSameLeaderLater(t *testing.T) {
+	withWorkers(t, func(t *testing.T, r *testCluster) {
+		for _, i := range lastToHear {
+			r.members[0].noQuorum.Store(true)
+			time.AfterFunc(100*time.Millisecond, func() { r.members[0].noQuorum.Store(false) })
+			if !r.nodes[i].CatchUp(CatchUpMax) {
+				t.Errorf("node %d has not caught up", i+1)
+			}
+		}
+	})
+}
+
+// The node may have become the leader after its first read, so only a read after the verification counts.
+func TestRule8_LeaderReadsAgainAfterItsVerification(t *testing.T) {
+	withCluster(t, func(t *testing.T, r *testCluster) {
+		r.members[0].verifyIn.Store(int64(100 * time.Millisecond))
+		id := r.create().Payment
+		id[15]++
+		r.allowMandates(1)
+		time.AfterFunc(50*time.Millisecond, func() { r.put(mandateRequest(id, 1)) })
+		if _, ok, err := r.nodes[0].Payment(id); !ok || err != nil {
+			t.Errorf("found %v, error %v", ok, err)
+		}
+	})
 }
 
 // A verification that was under way when the call arrived says nothing about the time after it began.

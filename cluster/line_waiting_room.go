@@ -53,8 +53,8 @@ func (n *Node) flowsCounted() uint64 {
 // knows or, with certain, according to the leader. The error is ErrUnavailable.
 func (n *Node) Place(id journal.PaymentID, certain bool) (p journal.Place, ok bool, err error) {
 	p, ok, err = n.reader.place(id)
-	if !ok && err == nil && certain && n.gateTerm.Load() == 0 {
-		if !n.CatchUp(CatchUpMax) {
+	if !ok && err == nil && certain {
+		if !n.upToDate() {
 			return p, false, ErrUnavailable
 		}
 		p, ok, err = n.reader.place(id)

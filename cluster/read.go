@@ -72,9 +72,10 @@ type journalReader interface {
 // ErrUnavailable means that no payment was found and that no leader could confirm this.
 func (n *Node) Payment(id journal.PaymentID) (p journal.Payment, ok bool, err error) {
 	p, ok, err = n.reader.payment(id)
-	if !ok && err == nil && !n.surelyLeads() {
-		caughtUp := n.gateTerm.Load() == 0 && n.CatchUp(max(CatchUpMax, n.leaderless()))
-		if p, ok, err = n.reader.payment(id); !ok && err == nil && !caughtUp {
+	if !ok && err == nil {
+		caughtUp := n.upToDateWithin(max(CatchUpMax, n.leaderless()))
+		p, ok, err = n.reader.payment(id)
+		if !ok && err == nil && !caughtUp {
 			if p, ok = n.payment(id); ok {
 				err = ErrStale
 			} else {
@@ -113,8 +114,14 @@ func (n *Node) Verified() uint64 {
 }
 
 // upToDate makes later reads include everything that was committed before the call, and reports whether it could.
-func (n *Node) upToDate() bool {
-	return n.surelyLeads() || n.gateTerm.Load() == 0 && n.CatchUp(CatchUpMax)
+func (n *Node) upToDate() bool { return n.upToDateWithin(CatchUpMax) }
+
+// upToDateWithin is upToDate with a limit on the wait for another node's leader.
+func (n *Node) upToDateWithin(limit time.Duration) bool {
+	if n.surelyLeads() {
+		return true
+	}
+	return !n.Leading() && n.CatchUp(limit)
 }
 
 // surelyLeads reports whether this node certainly leads: see Verified.

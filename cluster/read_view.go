@@ -27,7 +27,7 @@ func (n *Node) Current() error {
 	if n.Worker() {
 		return ErrWorker
 	}
-	if n.surelyLeads() || n.gateTerm.Load() == 0 && n.CatchUp(max(CatchUpMax, n.leaderless())) {
+	if n.upToDateWithin(max(CatchUpMax, n.leaderless())) {
 		return nil
 	}
 	return ErrNoLeader
