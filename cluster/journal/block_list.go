@@ -10,7 +10,8 @@ import (
 	"netbank/cluster/journal/command"
 )
 
-// BlocksMax is how many blocks by operators a customer can have, and how many locks a partner. A freeze always has room.
+// BlocksMax is how many blocks by operators a customer can have, and how many locks a partner. A freeze always has
+// room, and so has the block that a recovery leaves.
 const BlocksMax = 16
 
 // Blocks are a customer's blocks or a partner's locks, oldest first. Each lasts until it is ended itself.
@@ -42,6 +43,11 @@ func (all Blocks) Same(operator, reason string) *command.ListedBlock {
 
 // Freeze returns the customer's own block, or nil.
 func (all Blocks) Freeze() *command.ListedBlock { return all.only((*command.ListedBlock).GetFreeze) }
+
+// hasRecovery reports whether one of the blocks was left by a recovery.
+func (all Blocks) hasRecovery() bool {
+	return slices.ContainsFunc(all, func(b *command.ListedBlock) bool { return b.Reason == recoveredReason })
+}
 
 // Full reports whether there is no room for another block by an operator.
 func (all Blocks) Full() bool { return len(all)-int(bit(all.Freeze() != nil)) >= BlocksMax }
@@ -92,22 +98,26 @@ func (m *Machine) blockList(key []byte, summary Block) *command.BlockList {
 		return list
 	}
 	reason, way, both := strings.Cut(summary.Reason, alsoFrozen)
-	addBlock(list, Block{summary.At, reason, summary.Operator})
+	m.addBlock(list, Block{summary.At, reason, summary.Operator})
 	if both {
-		addBlock(list, Block{summary.At, frozenReason + ", " + way, FrozenBy})
+		m.addBlock(list, Block{summary.At, frozenReason + ", " + way, FrozenBy})
 	}
 	return list
 }
 
 // addBlock returns the new block, the one that it repeats, or nil if the list is full.
-func addBlock(list *command.BlockList, b Block) *command.ListedBlock {
-	all, freezes := Blocks(list.Blocks), b.Operator == FrozenBy && b.Frozen()
-	switch same, freeze := all.Same(b.Operator, b.Reason), all.Freeze(); {
+func (m *Machine) addBlock(list *command.BlockList, b Block) *command.ListedBlock {
+	all := Blocks(list.Blocks)
+	freezes := b.Operator == FrozenBy && b.Frozen()
+	recovers := m.version >= VersionIdentity && b.Reason == recoveredReason && !all.hasRecovery()
+	same := all.Same(b.Operator, b.Reason)
+	freeze := all.Freeze()
+	switch {
 	case freezes && freeze != nil:
 		return freeze
 	case same != nil:
 		return same
-	case !freezes && all.Full():
+	case !freezes && !recovers && all.Full():
 		return nil
 	}
 	list.LastNumber++
@@ -140,7 +150,8 @@ func (m *Machine) changeBlocks(key []byte, before Block, c blockCommand) (after 
 	var changed *command.ListedBlock
 	if c.GetOn() {
 		list.LastNumber = max(list.LastNumber, m.lastRestore().floor)
-		if changed = addBlock(list, after); changed == nil {
+		changed = m.addBlock(list, after)
+		if changed == nil {
 			return before, "", TooMany
 		}
 	} else {
@@ -174,7 +185,7 @@ func blockNeeds[B interface {
 
 func recoveryNeeds(c *command.RecoverCustomer) versions {
 	if c.GetByProvider() {
-		return knownFrom(VersionProvider)
+		return effectiveFrom(VersionIdentity).atLeast(VersionProvider)
 	}
 	if c.GetPhoneOnly() {
 		return knownFrom(VersionSafeguards)

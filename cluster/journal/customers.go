@@ -254,6 +254,7 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	record.Resets = resetsOf(c).only(m.compared(c))
 	base := m.CustomerBase(id)
 	base.beforeSafeguards = m.version < VersionSafeguards
+	base.beforeIdentity = m.version < VersionIdentity
 	old, plan := base.Customer, base.PlanCustomer(c)
 	if known && old.ID == 0 {
 		m.fail(errCustomer)

@@ -164,6 +164,7 @@ type ImportBase struct {
 	limits           BankLimits
 	newRecordWaits   bool // there is no such record, and NewRecordsNeedApproval
 	beforeSafeguards bool // the line is in a batch from before VersionSafeguards
+	beforeIdentity   bool // the line is in a batch from before VersionIdentity
 }
 
 // CustomerBase returns a copy of what a customer's line is compared with.

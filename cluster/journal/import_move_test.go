@@ -135,6 +135,32 @@ func TestMove_GivesTheIDToNobodyElse(t *testing.T) {
 	b.must(NotAllowed, b.compared(another(movingBack("q"))))
 }
 
+func TestMove_IsRefusedOnceTheIDHasChangedHands(t *testing.T) {
+	f := func(person command.Person, change func(*bank), want Verdict) {
+		t.Helper()
+		b := importedBank(t, 0)
+		line := func(person command.Person) *command.PutCustomer {
+			c := imported("q", "t", "b")
+			c.Name = "Zhao"
+			c.Person = person
+			c.Accounts = nil
+			return c
+		}
+		b.must(Done, b.compared(line(person)))
+		change(b)
+		b.must(Done, b.compared(line(command.Person_PERSON_UNSTATED)))
+		for _, stated := range []command.Person{command.Person_PERSON_UNSTATED, command.Person_PERSON_SAME} {
+			move := line(stated)
+			move.SignIn = command.SignInWay_SIGN_IN_WAY_PROVIDER
+			b.must(want, b.compared(move))
+		}
+	}
+	f(command.Person_PERSON_OTHER, func(*bank) {}, NotAllowed)
+	f(command.Person_PERSON_OTHER, (*bank).restart, NotAllowed)
+	f(command.Person_PERSON_OTHER, func(b *bank) { b.must(Done, blocking(1, true)) }, NotAllowed)
+	f(command.Person_PERSON_SAME, func(*bank) {}, Done)
+}
+
 func TestMove_AProposerThatComparesNothingCannotMakeOrUndoIt(t *testing.T) {
 	b := importedBank(t, 0)
 	b.must(BadCommand, movingAway())

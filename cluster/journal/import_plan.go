@@ -11,7 +11,7 @@ import (
 // ImportPlan is what a line does. Proposers and the journal compute it alike.
 type ImportPlan struct {
 	// Verdict is Done, Exists if it is unclear whom the line is about, FactorRefused if it needs a revoked credential, or
-	// NotAllowed if it names another person where the identity provider may still name the first.
+	// NotAllowed if the id is another person's, and the identity provider may still name the first.
 	Verdict    Verdict
 	Unchanged  bool // the line need not be proposed
 	SameRecord bool // at most the history changes
@@ -41,6 +41,7 @@ func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
 	p.record.Resets = resetsOf(put)
 	p.record.followSignIn(old, put)
 	involvesProvider := old.ByProvider || p.record.ByProvider
+	movesReassigned := p.record.ByProvider && !old.ByProvider && before.GetReassigned() && !b.beforeIdentity
 	switch {
 	case p.partial: // samePerson waits with the rest
 	case put.Person == command.Person_PERSON_UNSTATED:
@@ -49,7 +50,7 @@ func (b *ImportBase) PlanCustomer(put *command.PutCustomer) *ImportPlan {
 		p.history.Person = put.Person
 	}
 	switch {
-	case involvesProvider && put.Person == command.Person_PERSON_OTHER:
+	case involvesProvider && put.Person == command.Person_PERSON_OTHER, movesReassigned:
 		p.Verdict = NotAllowed
 		return p
 	case old.ID == 0:

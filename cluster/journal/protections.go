@@ -164,7 +164,7 @@ func (k *keeper) keepAccounts(old, now *Customer, name string) {
 func (k *keeper) addBlock(key []byte, before Block, b *command.ListedBlock) Block {
 	list := k.m.blockList(key, before)
 	list.LastNumber = max(list.LastNumber, b.Number-1)
-	addBlock(list, Block{Millis(b.AtMs), b.Reason, b.Operator})
+	k.m.addBlock(list, Block{Millis(b.AtMs), b.Reason, b.Operator})
 	encoded, _ := list.MarshalVT() // it cannot fail
 	k.m.set(key, encoded)
 	return Blocks(list.Blocks).summary()

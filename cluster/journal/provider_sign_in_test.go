@@ -2,6 +2,7 @@ package journal
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -247,6 +248,35 @@ func TestOutMeansOut_ARecoveryLeavesAProvidersCustomerBlockedWithoutACode(t *tes
 	b.must(Done, returning(b.now))
 }
 
+func TestOutMeansOut_EndingOtherBlocksLeavesARecoveredCustomerBlocked(t *testing.T) {
+	f := func(blocks int, frozen bool) {
+		t.Helper()
+		b := newBankWithProvider(t)
+		for i := range blocks {
+			b.must(Done, &command.BlockCustomer{Customer: 1, On: true, Beside: true, Reason: fmt.Sprint("case ", i), Operator: recoveryAtProvider().Operator})
+		}
+		if frozen {
+			b.must(Done, &command.Freeze{Customer: 1, ByProvider: true})
+		}
+		earlier := b.m.Blocks(1)
+		b.must(Done, recoveryAtProvider())
+		again := recoveryAtProvider()
+		again.Operator = "somebody else"
+		b.must(Done, again)
+		b.restart()
+		for _, block := range earlier {
+			b.must(Done, &command.BlockCustomer{Customer: 1, Number: block.Number, Reason: "settled", Operator: "ann"})
+		}
+		b.now += second
+		b.must(Locked, returning(b.now))
+		b.must(Done, &command.BlockCustomer{Customer: 1, Number: b.m.Blocks(1)[0].Number, Reason: "password reset", Operator: "ann"})
+		b.must(Done, returning(b.now))
+	}
+	f(1, false)
+	f(0, true)
+	f(BlocksMax, true)
+}
+
 func TestOutMeansOut_AfterARecoveryNoOldFileBringsTheFormerPasswordBack(t *testing.T) {
 	b := newBankWithProvider(t)
 	b.must(Done, recoveryAtProvider())
@@ -298,7 +328,7 @@ func TestProviderCustomers_AreCountedThroughMovesAndRemovals(t *testing.T) {
 
 func TestVersions_WhatOlderCoordinatorsWouldMisreadWaitsForTheProvidersVersion(t *testing.T) {
 	for _, body := range []any{returning(morning), recoveryAtProvider(), &command.Freeze{ByProvider: true}} {
-		if c := wrap(nil, body); KindSince(c) != VersionProvider || VersionOf(c) != VersionProvider {
+		if c := wrap(nil, body); KindSince(c) != VersionProvider || VersionOf(c) < VersionProvider {
 			t.Errorf("%T is known since %d, in a batch of version %d", body, KindSince(c), VersionOf(c))
 		}
 	}
@@ -437,5 +467,42 @@ func TestRecordedJournalAndSnapshotOfVersion29(t *testing.T) {
 	}
 	if !m.Block(added).Frozen() || m.ProviderCustomers() != 2 || m.Policy().ProviderRate != 60 {
 		t.Errorf("the block is %+v, the provider has %d customers, and the policy is %+v", m.Block(added), m.ProviderCustomers(), m.Policy())
+	}
+}
+
+// As with TestRecordedJournalsReplay: if this fails, do not record again.
+func TestRecordedJournalOfVersion30(t *testing.T) {
+	const fixture = "testdata/journal-v30-identity"
+	const frozen, reassigned = 92, 94
+	if *record {
+		recordOn(t, "testdata/journal-v29-provider", fixture, func(b *bank, apply func(body any)) {
+			apply(&command.RecoverCustomer{Customer: frozen, ByProvider: true, Reason: "theft", Operator: "ann"})
+			apply(customer(reassigned, "first"))
+			other := customer(reassigned, "second")
+			other.Person = command.Person_PERSON_OTHER
+			apply(b.compared(other))
+		})
+	}
+	m := replayed(t, fixture)
+	if blocks := m.Blocks(frozen); blocks.Freeze() == nil || !blocks.hasRecovery() {
+		t.Errorf("the blocks are %v", blocks)
+	}
+	move := customer(reassigned, "second")
+	move.SignIn = command.SignInWay_SIGN_IN_WAY_PROVIDER
+	if plan := m.CustomerBase(reassigned).PlanCustomer(move); plan.Verdict != NotAllowed {
+		t.Errorf("the move is planned as %v", plan.Verdict)
+	}
+}
+
+func TestVersions_EarlierBatchesRecoverAndMoveAsTheyDid(t *testing.T) {
+	b := newBankWithProvider(t)
+	b.must(Done, blocking(1, true))
+	other := customer(2, "second")
+	other.Person = command.Person_PERSON_OTHER
+	b.must(Done, b.compared(other))
+	commands := []*Command{wrap(named("command", "recovery"), recoveryAtProvider()), wrap(named("command", "move"), b.moving(2, true))}
+	results, _, err := b.m.Apply(b.term, &Batch{Version: VersionProvider, Term: b.term, StampMs: int64(b.now), Commands: commands}, nil, nil)
+	if err != nil || results[0].Verdict != Done || results[1].Verdict != Done || len(b.m.Blocks(1)) != 1 {
+		t.Errorf("%v, %+v, with the blocks %v", err, results, b.m.Blocks(1))
 	}
 }

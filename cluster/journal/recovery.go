@@ -46,10 +46,20 @@ func (m *Machine) recoverCustomer(c *command.RecoverCustomer, out *Result) {
 	case !record.ByProvider:
 		m.issueResetCode(id, c.CodeDigest)
 		m.unblockRecovered(c, out)
-	case !r.access().Blocked: // the thief may still know the password at the provider
+	case m.needsRecoveryBlock(id):
 		m.blockCustomer(&command.BlockCustomer{Customer: c.Customer, On: true, Reason: recoveredReason, Operator: c.Operator}, out)
 	}
 	out.Access = r.access()
+}
+
+// needsRecoveryBlock reports whether a recovery must block a customer of the provider, where the thief may still know the password.
+// Any other block may be ended for reasons of its own.
+func (m *Machine) needsRecoveryBlock(id CustomerID) bool {
+	if m.version < VersionIdentity {
+		access, _ := m.Access(id)
+		return !access.Blocked
+	}
+	return !m.Blocks(id).hasRecovery()
 }
 
 // unblockRecovered ends the block that a recovery names, if there is one.

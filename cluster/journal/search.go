@@ -105,6 +105,31 @@ func (m *Machine) SearchMandates(ids []PaymentID, s ShortID, from, max uint32) (
 	return ids, next
 }
 
+// MandateAddresses returns the notification addresses of a partner's mandates that have not ended, in pages like SearchOpen.
+func (m *Machine) MandateAddresses(partner PartnerID, from, max uint32) (uris []string, next uint32) {
+	var text []byte
+	next = visitCells(&m.mandates.cells, from, max, func(r *mandateRecord) {
+		if r.status != 0 && r.partner == partner {
+			text = m.mandates.text(text[:0], r)
+			_, _, uri := mandateTexts(text)
+			uris = append(uris, string(uri))
+		}
+	})
+	return uris, next
+}
+
+// PaymentAddresses is MandateAddresses for open payments.
+func (m *Machine) PaymentAddresses(partner PartnerID, from, max uint32) (uris []string, next uint32) {
+	var text []byte
+	next = visitCells(&m.open.cells, from, max, func(r *paymentRecord) {
+		if r.state != StateNone && r.kind != KindMandate && r.partner == partner {
+			text = m.open.text(text[:0], r)
+			uris = append(uris, r.payment(text).NotificationURI)
+		}
+	})
+	return uris, next
+}
+
 // visitCells calls f with at most max cells after the slot from, dropped ones included. It returns the last slot visited,
 // or 0 if no other follows.
 func visitCells[T any](cells *slab[T], from, max uint32, f func(*T)) uint32 {

@@ -38,7 +38,8 @@ const (
 	VersionLanes      = 27 // the fair line with its lanes and reserves; the longest wait
 	VersionRevisions  = 28 // an approval covers one change; new records can wait; a lock-out voids clicks; limits go by the statements' day; a clean-up is one act
 	VersionProvider   = 29 // customers sign in at the bank's identity provider; the policy states its rate
-	VersionNewest     = VersionProvider
+	VersionIdentity   = 30 // a recovery at the provider leaves a block of its own; an id that has changed hands does not move there
+	VersionNewest     = VersionIdentity
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
@@ -247,7 +248,7 @@ func putCustomerNeeds(c *command.PutCustomer) versions {
 	v := putCustomerFieldsNeed(c)
 	switch {
 	case c.GetSignIn() == command.SignInWay_SIGN_IN_WAY_PROVIDER:
-		return knownFrom(VersionProvider)
+		return effectiveFrom(VersionIdentity).atLeast(VersionProvider)
 	case c.GetLine().GetPartial():
 		return effectiveFrom(VersionRevisions).atLeast(VersionSafeguards)
 	case c.GetLine() != nil: // earlier batches apply the line by their own rules

@@ -187,8 +187,12 @@ func (p *port) previewRecovery(c *command.RecoverCustomer, customer *journal.Cus
 	effect = append(append(effect, phrase.New("effect.recover-later")), p.previewFactors(c, customer)...)
 	blocks := p.blocksOf(customer.ID, block)
 	if c.ByProvider {
+		advice := phrase.New("effect.recover-provider-blocked", "number", customer.ID)
+		if len(blocks.Blocks) > 0 { // without a number, an unblock might end another block
+			advice = phrase.New("effect.recover-provider-beside", "number", customer.ID)
+		}
 		effect = append(effect, blocks.staying(nil)...)
-		return append(effect, phrase.Warning(phrase.New("effect.recover-provider-blocked", "number", customer.ID))), nil
+		return append(effect, phrase.Warning(advice)), nil
 	}
 	ended := blocks.EndedBy(c)
 	if ended != nil {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -112,6 +113,37 @@ func TestMove_TheProvidersIDGoesToNobodyElse(t *testing.T) {
 		b.does("customers readmit --id 101", "can sign in as its next holder")
 		b.Import("customers", customerLine(101))
 		b.signsIn("u101", firstPassword, true)
+	})
+}
+
+func TestMove_AnIDThatHasChangedHandsStaysAway(t *testing.T) {
+	runWithAbsentProvider(t, func(b *Bank) {
+		b.Import("customers", customerLine(101)+customerLine(102))
+		other := []string{"Lin", "Zhao", `"77`, `"88`}
+		stating := func(same string) []string {
+			return slices.Concat(other, []string{`"tier"`, `"samePerson":` + same + `,"tier"`})
+		}
+		b.Import("customers", customerLine(101, stating("false")...)+customerLine(102, stating("true")...))
+		b.Restore(b.Backup())
+		for _, line := range []string{providerLine(101, other...), providerLine(101, stating("true")...), providerLine(101, stating("false")...)} {
+			for _, flags := range []string{"--dry-run", ""} {
+				b.imports(1, "customers", line, flags, "customer 101: an earlier import gave this id to another person", "give this person a new id")
+			}
+		}
+		b.signsIn("u101", firstPassword, true)
+		b.Import("customers", providerLine(102, other...))
+		b.signsInWhere("u102", "provider")
+	})
+}
+
+func TestRecovery_AdvisesAnUnblockWithoutANumberOnlyIfItLeavesTheOnlyBlock(t *testing.T) {
+	runWithAbsentProvider(t, func(b *Bank) {
+		b.Import("customers", providerLine(101)+providerLine(102))
+		b.does("customers recover u101", "unblock --id 101 --reason")
+		b.does("customers block u102")
+		b.does("customers recover u102", "unblock --id 102 --block N ")
+		b.does("customers unblock u102 --block 1")
+		b.Operate(0, []string{"customers", "show", "u102"}, "reset the password at the identity provider before you unblock (block 2)")
 	})
 }
 

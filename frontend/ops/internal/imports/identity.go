@@ -59,6 +59,9 @@ func (i *Job) checkPerson(put *command.PutCustomer, l *Line) (err error) {
 	case unclear && put.Person == command.Person_PERSON_OTHER:
 		return fmt.Errorf(`customer %d: "samePerson":false would undo a reset or a recovery, but the line keeps the name or an account; `+
 			`remove that field, or give the other person a new id`, put.Id)
+	case l.plan.Verdict == journal.NotAllowed && l.base.History.GetReassigned() && !old.ByProvider:
+		return fmt.Errorf(`customer %d: an earlier import gave this id to another person, so it cannot move to the identity provider, which may still `+
+			`name it for the first person; give this person a new id, or leave out "signIn"`, put.Id)
 	case l.plan.Verdict == journal.NotAllowed:
 		return fmt.Errorf(`customer %d: "samePerson":false is refused at the identity provider and with a move, because the provider may still `+
 			`name this id for the first person; give the other person a new id, or remove the field if it is the same person`, put.Id)
