@@ -62,7 +62,9 @@ func (k *checker) checkIdentity(ctx context.Context) {
 	k.add(SeverityOK, "register at the identity provider: the return address %s, and the signed-out address %s", base+oidc.ReturnPath, base+oidc.SignedOutPath)
 	mistakes, doubts := k.newIdentityClient(func() string { return secret }, proxy).Check(ctx)
 	if doubts != nil {
-		k.add(SeverityWarning, "%v", doubts)
+		for doubt := range strings.SplitSeq(doubts.Error(), "\n") { // as errors.Join separates them
+			k.add(SeverityWarning, "%s", doubt)
+		}
 	}
 	if !k.failed(mistakes) && doubts == nil {
 		k.add(SeverityOK, "--oidc-issuer: the provider answers, and does not refuse the client; only a sign-in can show that its tokens have %s", c.OIDCCustomerClaim)

@@ -14,7 +14,9 @@ func TestConfigCheckAsksTheIdentityProvider(t *testing.T) {
 	n, _ := newNodeFiles(t)
 	server := httptest.NewUnstartedServer(nil)
 	issuer := "http://" + server.Listener.Addr().String()
-	p := provider.New(provider.Config{Issuer: issuer, ClientID: "bank", ClientSecret: "right", ReturnURL: "http://localhost:8080/provider/return"})
+	p := provider.New(provider.Config{
+		Issuer: issuer, ClientID: "bank", ClientSecret: "right", ReturnURL: "http://localhost:8080/provider/return", SignedOutURL: "http://localhost:8080/signed-out",
+	})
 	server.Config.Handler = p
 	server.Start()
 	defer server.Close()
@@ -40,7 +42,7 @@ func TestConfigCheckAsksTheIdentityProvider(t *testing.T) {
 	n.check("oidc-secret-file: open", "error.*oidc-secret-file.*chmod")
 	n.check("oidc-secret-in-body: true", "error.*invalid_client")
 	n.check("oidc-customer-claim: email", "error.*users can often change")
-	n.check("customer-url: http://localhost:8081", "error.*register the return address http://localhost:8081/provider/return")
+	n.check("customer-url: http://localhost:8081", "warning.*sign-out link", "error.*register the return address http://localhost:8081/provider/return")
 	p.SetDown(true)
 	n.check("", "warning.*status 503")
 }

@@ -57,6 +57,9 @@ type Config struct {
 type Trip struct {
 	Nonce    string
 	Verifier string // of PKCE
+	// DeviceOwner is the customer to whom the bank has once given this browser's device cookie, or 0. It signs nobody in, and
+	// only tells a customer's failed return from a stranger's.
+	DeviceOwner uint64
 }
 
 // Client talks to the provider. It is safe for concurrent use.
@@ -70,15 +73,24 @@ type Client struct {
 	up       atomic.Bool
 	suspect  atomic.Bool // probes must try the token endpoint
 
+	signOutRefused atomic.Bool
+	signOutDue     atomic.Pointer[time.Time] // of the next probe of the link
+
 	keys      atomic.Pointer[keySet]
 	keysTurn  chan struct{} // has an element while keys are fetched
 	keysAsked time.Time     // belongs to whoever has the turn
 
-	mu           sync.Mutex
-	failedProbes int    // in a row
-	probeFault   *fault // of the last probe
-	failedUsers  []string
-	returnFault  *fault // of the last of failedUsers
+	mu             sync.Mutex
+	failedProbes   int    // in a row
+	probeFault     *fault // of the last probe
+	failedUsers    []string
+	returnFault    *fault // of the last of failedUsers
+	exchangeLogged time.Time
+
+	// How the token endpoint refuses the probe's made-up code. They also belong to mu.
+	codeDoubt       *fault // the last refusal, unless that was invalid_grant
+	refusedProperly bool   // one has had a standard error code
+	endpointFault   *fault // a later one that has had none
 }
 
 // New returns a client, which is down until Run or Probe has reached the provider.
@@ -95,6 +107,7 @@ func New(c Config) *Client {
 		http: &http.Client{Transport: c.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 	}
 	client.keys.Store(new(keySet))
+	client.signOutDue.Store(new(time.Time))
 	client.suspect.Store(true) // so that no customer has to find out that the secret is wrong
 	return client
 }
@@ -119,16 +132,12 @@ func (c *Client) authorizationURL(m *metadata, t Trip, state, language string) s
 	if language != "" {
 		options = append(options, oauth2.SetAuthURLParam("ui_locales", language))
 	}
-	return c.oauth(m).AuthCodeURL(state, options...)
-}
-
-// SignOutURL returns the address at which a browser signs out of the provider, or "" if none is known.
-func (c *Client) SignOutURL() string {
-	m := c.metadata.Load()
-	if m == nil {
-		return ""
+	others := slices.DeleteFunc(slices.Clone(c.config.Scopes), func(scope string) bool { return scope == "openid" })
+	client := oauth2.Config{
+		ClientID: c.config.ClientID, RedirectURL: c.publicURL(ReturnPath), Scopes: append([]string{"openid"}, others...),
+		Endpoint: oauth2.Endpoint{AuthURL: m.SignInURL},
 	}
-	return m.signOutLink
+	return client.AuthCodeURL(state, options...)
 }
 
 // Identify exchanges the code of a return, and returns the id of the customer whom the provider names. issuer is the return's
@@ -145,6 +154,7 @@ func (c *Client) Identify(t Trip, code, issuer string, took time.Duration) (uint
 }
 
 func (c *Client) identify(ctx context.Context, t Trip, code, issuer string, took time.Duration) (uint64, *fault) {
+	departed := time.Now().Add(-took)
 	m := c.metadata.Load()
 	if m == nil {
 		return 0, &fault{ErrUnavailable, phrase.New("oidc.not-reached")}
@@ -158,59 +168,20 @@ func (c *Client) identify(ctx context.Context, t Trip, code, issuer string, took
 	case <-ctx.Done():
 		return 0, &fault{ErrUnavailable, phrase.New("oidc.busy")}
 	}
-	raw, f := c.exchange(ctx, m, code, t.Verifier)
-	if f != nil && f.kind == ErrCode {
-		return 0, f
-	}
+	issued, f := c.exchange(ctx, m, code, t.Verifier)
 	if f != nil {
-		c.suspect.Store(true)
-		c.noteReturn("", f)
+		c.noteFailedExchange(t.DeviceOwner, f)
 		return 0, f
 	}
-	token, f := c.verify(ctx, m, raw)
+	took = time.Since(departed)
+	token, f := c.verify(ctx, m, issued.IDToken)
 	if f != nil {
 		c.noteReturn("", f)
 		return 0, f
 	}
-	customer, f := c.customerOf(token, t, took)
+	customer, f := c.customerOf(token, t, took, issued.sent)
 	c.noteReturn(token.Subject, f)
 	return customer, f
-}
-
-func (c *Client) oauth(m *metadata) *oauth2.Config {
-	// Left to itself, the library would try both ways, and the first may use up the code.
-	style := oauth2.AuthStyleInHeader
-	if c.config.SecretInBody {
-		style = oauth2.AuthStyleInParams
-	}
-	others := slices.DeleteFunc(slices.Clone(c.config.Scopes), func(scope string) bool { return scope == "openid" })
-	return &oauth2.Config{
-		ClientID: c.config.ClientID, ClientSecret: c.config.Secret(), RedirectURL: c.publicURL(ReturnPath), Scopes: append([]string{"openid"}, others...),
-		Endpoint: oauth2.Endpoint{AuthURL: m.SignInURL, TokenURL: m.TokenURL, AuthStyle: style},
-	}
-}
-
-// exchange returns the ID token for a code, or "" if the answer has none. The library reads at most 1 MiB of the answer.
-func (c *Client) exchange(ctx context.Context, m *metadata, code, verifier string) (string, *fault) {
-	token, err := c.oauth(m).Exchange(context.WithValue(ctx, oauth2.HTTPClient, c.http), code, oauth2.VerifierOption(verifier))
-	if err == nil {
-		raw, _ := token.Extra("id_token").(string)
-		return raw, nil
-	}
-	refusal, ok := errors.AsType[*oauth2.RetrieveError](err)
-	if !ok {
-		return "", c.noAnswer(m.TokenURL, err)
-	}
-	status := refusal.Response.StatusCode
-	reason := standardCode(refusal.ErrorCode)
-	switch {
-	case status >= http.StatusInternalServerError:
-	case reason == "invalid_grant", reason == "invalid_request" && status == http.StatusBadRequest:
-		return "", &fault{ErrCode, phrase.New("oidc.code", "code", reason)}
-	case reason == "invalid_client", reason == "unauthorized_client", reason == "unsupported_grant_type", status == http.StatusUnauthorized:
-		return "", &fault{ErrUnavailable, phrase.New(keyClientRefused, "status", status, "code", reason)}
-	}
-	return "", badStatus(m.TokenURL, status)
 }
 
 func (c *Client) publicURL(path string) string { return trimSlash(c.config.PublicURL) + path }

@@ -93,6 +93,32 @@ func TestTheSecretIsSentInOneWayAndOneRequest(t *testing.T) {
 	}
 }
 
+func TestOfAnAnswerOnlyTheIDTokenIsNeeded(t *testing.T) {
+	running(t, func(r *rig) {
+		for _, edit := range []func(claims){set("access_token", ""), set("access_token", `""`), set("expires_in", `"soon"`), set("token_type", "7")} {
+			r.rewrite(provider.TokenPath, edit)
+			r.wantAccepted()
+		}
+		r.rewrite(provider.TokenPath, set("id_token", ""))
+		r.wantRefused(ErrToken, "no ID token")
+		r.rewrite(provider.TokenPath, set("error", `"invalid_grant"`))
+		r.wantRefused(ErrCode, "invalid_grant")
+	})
+}
+
+func TestAnAnswerMayBeAForm(t *testing.T) {
+	f := func(body string, want tokenAnswer) {
+		t.Helper()
+		if got := parseTokenAnswer([]byte(body)); got != want {
+			t.Errorf("%q is read as %+v", body, got)
+		}
+	}
+	f("access_token=a%2Bb&id_token=x.y.z&token_type=bearer", tokenAnswer{IDToken: "x.y.z", AccessToken: "a+b"})
+	f("id_token=x.y.z\r\n", tokenAnswer{IDToken: "x.y.z"})
+	f("error=invalid_grant", tokenAnswer{Error: "invalid_grant"})
+	f("<h1>Bad code</h1>", tokenAnswer{})
+}
+
 func TestTheSecretFollowsNoRedirect(t *testing.T) {
 	running(t, func(r *rig) {
 		r.handle(provider.TokenPath, http.RedirectHandler(issuer+"/elsewhere", http.StatusTemporaryRedirect).ServeHTTP)
@@ -155,6 +181,13 @@ func TestAWrongNonceIssuerAudienceOrPartyIsRefused(t *testing.T) {
 	judge(t, "", both(set("aud", `["netbank","other"]`), set("azp", `"netbank"`)))
 }
 
+func TestATokenWithoutASubjectIsRefused(t *testing.T) {
+	judge(t, "no claim sub", set("sub", ""))
+	judge(t, "no claim sub", set("sub", `""`))
+	judge(t, "no claim sub", set("sub", "null"))
+	judge(t, "", set("sub", `"0"`))
+}
+
 func TestTheReturnMustNameTheIssuerIfItNamesOneOrTheProviderSaysSo(t *testing.T) {
 	f := func(announced bool, named string, want error) {
 		t.Helper()
@@ -193,6 +226,68 @@ func TestTheProvidersClockMayBeAMinuteOff(t *testing.T) {
 	judge(t, "", both(shift(time.Minute, "iat", "exp", "auth_time"), func(c claims) { c["nbf"] = c["iat"] }))
 	judge(t, "expired", shift(-time.Hour, "iat", "exp", "auth_time"))
 	judge(t, "expired", set("exp", ""))
+}
+
+// dateAnswers gives the token endpoint's answers a header Date, by a clock that is this far ahead.
+func (r *rig) dateAnswers(ahead time.Duration) {
+	r.handle(provider.TokenPath, func(w http.ResponseWriter, request *http.Request) {
+		w.Header().Set("Date", time.Now().Add(ahead).UTC().Format(http.TimeFormat))
+		r.provider.ServeHTTP(w, request)
+	})
+}
+
+func TestABackdatedTokenNeitherHidesAFreshSignInNorPassesAnOldOne(t *testing.T) {
+	// clockAhead is that of the provider. If it is right, the answers have no Date.
+	f := func(backdated, clockAhead time.Duration) {
+		t.Helper()
+		running(t, func(r *rig) {
+			if clockAhead != 0 {
+				r.dateAnswers(clockAhead)
+			}
+			dates := both(shift(clockAhead, "iat", "auth_time"), both(shift(-backdated, "iat"), shift(time.Hour, "exp")))
+			r.edit = dates
+			r.wantAccepted()
+			for _, age := range []time.Duration{13 * time.Second, 4 * time.Minute, 5 * time.Minute, 10 * time.Minute} {
+				r.edit = both(dates, shift(-age, "auth_time"))
+				r.wantRefused(ErrToken, "prompt=login")
+			}
+		})
+	}
+	f(5*time.Minute, 0)
+	f(10*time.Minute, 0)
+	f(time.Minute, 0)
+	f(5*time.Minute, 20*time.Minute)
+	f(5*time.Minute, -20*time.Minute)
+	f(0, -20*time.Minute)
+	f(0, 20*time.Minute)
+}
+
+func TestAProxyWithAnotherClockThanTheProvidersStopsNobody(t *testing.T) {
+	f := func(providerAhead, proxyAhead time.Duration) {
+		t.Helper()
+		running(t, func(r *rig) {
+			r.dateAnswers(proxyAhead)
+			r.edit = shift(providerAhead, "iat", "exp", "auth_time")
+			r.wantAccepted()
+			r.edit = both(r.edit, shift(-13*time.Second, "auth_time"))
+			r.wantRefused(ErrToken, "prompt=login")
+		})
+	}
+	f(-90*time.Second, 0)
+	f(10*time.Minute, 0)
+	f(0, time.Hour)
+	f(0, -time.Hour)
+}
+
+func TestASlowExchangeDoesNotAgeASignIn(t *testing.T) {
+	running(t, func(r *rig) {
+		r.handle(provider.TokenPath, func(w http.ResponseWriter, request *http.Request) {
+			time.Sleep(8 * time.Second)
+			r.provider.ServeHTTP(w, request)
+		})
+		r.edit = shift(-9*time.Second, "auth_time")
+		r.wantAccepted()
+	})
 }
 
 func TestOnlyTheClaimCounts(t *testing.T) {

@@ -36,6 +36,9 @@ type metadata struct {
 	ResponseTypes    []string `json:"response_types_supported"`
 	ChallengeMethods []string `json:"code_challenge_methods_supported"`
 	Algorithms       []string `json:"id_token_signing_alg_values_supported"`
+	// Only Check reads these two (RFC 9126 and RFC 9101), so a value of another type must not spoil the description.
+	PushedOnly json.RawMessage `json:"require_pushed_authorization_requests"`
+	SignedOnly json.RawMessage `json:"require_signed_request_object"`
 
 	signOutLink string // every sign-in page shows it
 }
@@ -78,36 +81,43 @@ func (c *Client) discover(ctx context.Context) (*metadata, *fault) {
 	return m, nil
 }
 
-// signOutLink adds the client's parameters to the provider's address. It returns "" for an unusable one: customers can sign in without it.
-func (c *Client) signOutLink(address string) string {
-	if CheckURL(address) != nil {
-		return ""
-	}
-	u, _ := url.Parse(address) // CheckURL has parsed it
-	query := u.Query()
-	query.Set("client_id", c.config.ClientID)
-	query.Set("post_logout_redirect_uri", c.publicURL(SignedOutPath))
-	u.RawQuery = query.Encode()
-	return u.String()
-}
-
 func (c *Client) get(ctx context.Context, address string) ([]byte, *fault) {
-	answer, body, f := c.fetch(ctx, address)
+	answer, body, f := c.fetch(ctx, address, "*/*")
 	if f == nil && answer.StatusCode != http.StatusOK {
 		return nil, badStatus(address, answer.StatusCode)
 	}
 	return body, f
 }
 
+// visit asks for a page as a browser without cookies does. It returns the status, which is 0 without an answer, and the address
+// of a redirect, which is empty without one.
+func (c *Client) visit(ctx context.Context, address string) (status int, next url.URL) {
+	answer, _, f := c.fetch(ctx, address, "text/html")
+	if f != nil {
+		return 0, next
+	}
+	if location, err := answer.Location(); err == nil {
+		next = *location
+	}
+	return answer.StatusCode, next
+}
+
 // fetch returns an answer of any status, and its body.
-func (c *Client) fetch(ctx context.Context, address string) (*http.Response, []byte, *fault) {
+func (c *Client) fetch(ctx context.Context, address, accept string) (*http.Response, []byte, *fault) {
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
 		return nil, nil, badAnswer(address)
 	}
+	request.Header.Set("Accept", accept)
 	request.Header.Set("Cache-Control", "no-cache") // a cache on the way would hide an outage or a new key
+	return c.send(request)
+}
+
+// send returns an answer of any status, and at most answerBytesMax of its body.
+func (c *Client) send(request *http.Request) (*http.Response, []byte, *fault) {
+	address := request.URL.String()
 	answer, err := c.http.Do(request)
 	if err != nil {
 		return nil, nil, c.noAnswer(address, err)

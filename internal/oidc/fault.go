@@ -26,6 +26,9 @@ func (f *fault) Error() string { return f.kind.Error() + ": " + f.why.String() }
 
 func (f *fault) Unwrap() error { return f.kind }
 
+// Explain implements phrase.Explainer.
+func (f *fault) Explain() *phrase.Phrase { return f.why }
+
 // result returns the label of a return that has ended with f, which may be nil.
 func (f *fault) result() string {
 	switch {

@@ -85,8 +85,8 @@ func parseKeys(body []byte) (keys []jose.JSONWebKey, _ error) {
 		return nil, err
 	}
 	for _, text := range set.Keys {
-		var key jose.JSONWebKey
-		if key.UnmarshalJSON(text) != nil {
+		key, err := parseKey(text)
+		if err != nil {
 			continue
 		}
 		signs := key.Use == "" || key.Use == "sig"
@@ -96,4 +96,19 @@ func parseKeys(body []byte) (keys []jose.JSONWebKey, _ error) {
 		}
 	}
 	return keys, nil
+}
+
+// parseKey ignores a key's certificate. The key is trusted because the provider publishes it, and the library would drop it for
+// any flaw in the certificate, such as a negative serial number.
+func parseKey(text json.RawMessage) (key jose.JSONWebKey, _ error) {
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(text, &members); err != nil {
+		return key, err
+	}
+	for _, name := range []string{"x5c", "x5t", "x5t#S256", "x5u"} {
+		delete(members, name)
+	}
+	bare, _ := json.Marshal(members) // they are valid JSON
+	err := key.UnmarshalJSON(bare)
+	return key, err
 }

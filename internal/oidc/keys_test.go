@@ -1,12 +1,15 @@
 package oidc
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/rsa"
+	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"math/big"
 	"net/http"
 	"strings"
 	"sync"
@@ -90,6 +93,44 @@ func TestKeysOfUnknownTypeAreSkipped(t *testing.T) {
 		r.run()
 		r.wantAccepted()
 	})
+}
+
+func TestAKeyIsUsedWhateverItsCertificateIs(t *testing.T) {
+	f := func(edit func(key claims)) {
+		t.Helper()
+		simulate(t, nil, func(r *rig) {
+			r.rewrite(provider.KeysPath, func(set claims) {
+				var keys []claims
+				r.must(json.Unmarshal(set["keys"], &keys))
+				edit(keys[0])
+				set["keys"] = encode(keys)
+			})
+			r.run()
+			r.wantUp(true, "")
+			r.wantAccepted()
+			r.signWith(newKey(""))
+			r.wantRefused(ErrToken, "published keys")
+		})
+	}
+	f(set("x5c", `["`+certificateWithNegativeSerial(t)+`"]`))
+	f(set("x5c", `["-----BEGIN CERTIFICATE-----"]`))
+	f(set("x5c", `"not a list"`))
+	f(set("x5t", `"cGFkZGVk=="`))
+	f(set("x5t#S256", `"c2hvcnQ"`))
+	f(set("x5u", `"://"`))
+}
+
+// certificateWithNegativeSerial sets the sign bit itself, because package x509 makes no such certificate.
+func certificateWithNegativeSerial(t *testing.T) string {
+	public, private, _ := ed25519.GenerateKey(rand.Reader)
+	serial := []byte("serial")
+	template := &x509.Certificate{SerialNumber: new(big.Int).SetBytes(serial)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	der[bytes.Index(der, serial)] |= 0x80
+	return base64.StdEncoding.EncodeToString(der)
 }
 
 func TestOnlyAPublishedAsymmetricSigningKeyCounts(t *testing.T) {

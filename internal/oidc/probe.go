@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -23,6 +25,8 @@ const (
 	failedProbesMax = 3
 	// failedUsersMax users in a row whose returns fail are a condition. A few may simply not be customers.
 	failedUsersMax = 5
+	// exchangeLogEvery is the least time between two log lines about failed exchanges, which anybody can cause.
+	exchangeLogEvery = time.Minute
 )
 
 // Run probes the provider until ctx is done.
@@ -47,22 +51,30 @@ func (c *Client) Probe(ctx context.Context) bool {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return false
 	}
+	c.noteProbe(f)
+	if f == nil {
+		c.probeSignOut(ctx)
+	}
+	return f == nil
+}
+
+func (c *Client) noteProbe(f *fault) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.probeFault = f
 	if f == nil {
 		c.failedProbes = 0
-		if !c.up.Swap(true) {
+		wasUp := c.up.Swap(true)
+		if !wasUp {
 			c.config.Logger.Info("oidc: the identity provider is up")
 		}
-		return true
+		return
 	}
 	c.failedProbes++
 	if c.failedProbes == failedProbesMax {
 		c.up.Store(false)
 		c.config.Logger.Error("oidc: the identity provider is down; its customers cannot sign in", "error", f.why.String())
 	}
-	return false
 }
 
 func (c *Client) probe(ctx context.Context) *fault {
@@ -99,14 +111,53 @@ func (c *Client) probeKeys(ctx context.Context, m *metadata) *fault {
 	return f
 }
 
-// probeTokens sends a made-up code. A provider that works, and knows the client, refuses only the code.
+// probeTokens sends a made-up code. Providers that work refuse one in all kinds of ways, even with status 500, so the probe fails
+// only by an outage or a refusal of the client. An odd refusal is a condition if the provider used to refuse properly.
 func (c *Client) probeTokens(ctx context.Context, m *metadata) *fault {
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
-	if _, f := c.exchange(ctx, m, rand.Text(), oauth2.GenerateVerifier()); f != nil && f.kind != ErrCode {
+	answer, f := c.exchange(ctx, m, rand.Text(), oauth2.GenerateVerifier())
+	if f == nil {
+		return nil
+	}
+	if answer.showsOutage() || f.why.Is(keyClientRefused) {
 		return f
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.codeDoubt = nil
+	if answer.Error != "invalid_grant" {
+		c.codeDoubt = f
+	}
+	rateLimited := answer.status == http.StatusTooManyRequests // which anybody's codes can bring about
+	switch {
+	case f.kind == ErrCode:
+		c.refusedProperly = true
+		c.endpointFault = nil
+	case c.refusedProperly && !rateLimited:
+		c.endpointFault = f
+	}
+	if c.endpointFault != nil {
+		c.suspect.Store(true) // to notice the recovery
+	}
 	return nil
+}
+
+// noteFailedExchange counts only the failures of known customers. A stranger's made-up code fails just as a real one does at a
+// provider that refuses all.
+func (c *Client) noteFailedExchange(deviceOwner uint64, f *fault) {
+	if f.kind != ErrCode {
+		c.suspect.Store(true)
+	}
+	if deviceOwner != 0 {
+		c.noteReturn(fmt.Sprint("device of ", deviceOwner), f)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.exchangeLogged) >= exchangeLogEvery {
+		c.exchangeLogged = time.Now()
+		c.config.Logger.Warn("oidc: the identity provider has given no token for a code; if nobody can sign in, its own log says why", "error", f.why.String())
+	}
 }
 
 // noteReturn counts the users whose returns have failed since the last good one. An empty subject is unknown, and counts each time.
@@ -118,6 +169,10 @@ func (c *Client) noteReturn(subject string, f *fault) {
 	switch {
 	case f == nil:
 		c.failedUsers = nil
+		if c.endpointFault != nil { // it works, and has only changed its way to refuse
+			c.endpointFault = nil
+			c.refusedProperly = false
+		}
 	case isNew && len(c.failedUsers) < failedUsersMax:
 		c.failedUsers = append(c.failedUsers, subject)
 	}
@@ -133,6 +188,8 @@ func (c *Client) Conditions() []health.Condition {
 	switch {
 	case !c.Up() && c.probeFault != nil:
 		return []health.Condition{c.probeFault.condition()}
+	case c.endpointFault != nil:
+		return []health.Condition{c.endpointFault.condition()}
 	case len(c.failedUsers) == failedUsersMax:
 		return []health.Condition{health.New("node.provider-returns", "reason", c.returnFault.why)}
 	}

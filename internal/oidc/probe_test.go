@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -77,9 +78,71 @@ func TestATokenEndpointThatKeepsFailingIsDownUntilItWorks(t *testing.T) {
 		})
 	}
 	f(hang, "provider-unreachable")
-	f(answerWith(http.StatusInternalServerError, `{"error":"invalid_grant"}`), "provider-unreachable")
+	f(answerWith(http.StatusBadGateway, `{"error":"invalid_grant"}`), "provider-unreachable")
+	f(answerWith(http.StatusServiceUnavailable, ""), "provider-unreachable")
 	f(answerWith(http.StatusBadRequest, `{"error":"invalid_client"}`), "provider-refuses-client")
 	f(answerWith(http.StatusUnauthorized, ""), "provider-refuses-client")
+}
+
+// answerUnknownCodes replaces the provider's refusals of codes.
+func (r *rig) answerUnknownCodes(h http.HandlerFunc) {
+	r.handle(provider.TokenPath, func(w http.ResponseWriter, request *http.Request) {
+		answer := httptest.NewRecorder()
+		r.provider.ServeHTTP(answer, request)
+		if answer.Code == http.StatusBadRequest {
+			h(w, request)
+			return
+		}
+		answerWith(answer.Code, answer.Body.String())(w, request)
+	})
+}
+
+// oddRefusals are answers to an unknown code that RFC 6749 does not allow.
+var oddRefusals = []http.HandlerFunc{
+	answerWith(http.StatusInternalServerError, `{"error":"server_error"}`),
+	answerWith(http.StatusBadRequest, "No such code"),
+	answerWith(http.StatusBadRequest, `{"error":"The code has expired"}`),
+	answerWith(http.StatusNotFound, "<p>Not found"),
+	answerWith(http.StatusOK, "No such code"),
+}
+
+func TestAProviderIsUsedHoweverItRefusesAnUnknownCode(t *testing.T) {
+	for _, refusal := range oddRefusals {
+		simulate(t, nil, func(r *rig) {
+			r.answerUnknownCodes(refusal)
+			mistakes, doubts := r.client.Check(r.Context())
+			if mistakes != nil || !strings.Contains(fmt.Sprint(doubts), "made-up code") {
+				r.Errorf("mistakes: %v; doubts: %v", mistakes, doubts)
+			}
+			r.run()
+			time.Sleep(time.Minute)
+			r.wantUp(true, "")
+			r.wantAccepted()
+			if got := r.count(provider.TokenPath); got > 3 {
+				r.Errorf("%d requests for tokens", got)
+			}
+		})
+	}
+}
+
+func TestATokenEndpointThatBeginsToFailIsNamedButStaysInUse(t *testing.T) {
+	running(t, func(r *rig) {
+		for range 2 {
+			r.handle(provider.TokenPath, answerWith(http.StatusInternalServerError, ""))
+			r.wantRefused(ErrUnavailable, "status 500")
+			time.Sleep(time.Minute)
+			r.wantUp(true, "provider-unreachable", "status 500")
+			r.handle(provider.TokenPath, nil)
+			time.Sleep(2 * probeEvery)
+			r.wantUp(true, "")
+		}
+		r.answerUnknownCodes(answerWith(http.StatusInternalServerError, "")) // as after an upgrade
+		r.client.Identify(Trip{}, "made-up", issuer, 0)
+		time.Sleep(time.Minute)
+		r.wantAccepted()
+		time.Sleep(time.Minute)
+		r.wantUp(true, "")
+	})
 }
 
 func TestAWrongSecretIsFoundWithoutACustomerAndItsCorrectionToo(t *testing.T) {
@@ -109,9 +172,7 @@ func TestWrongCodesNeverMakeTheProviderDown(t *testing.T) {
 				}
 				time.Sleep(time.Second)
 			}
-			if want == ErrCode {
-				r.wantUp(true, "")
-			}
+			r.wantUp(true, "")
 			r.wantAccepted()
 		}
 	})
@@ -147,6 +208,59 @@ func TestRefusedTokensAreAConditionOnlyIfSeveralUsersInARowMeetThem(t *testing.T
 		r.edit = func(claims) {}
 		r.wantAccepted()
 		r.wantUp(true, "")
+	})
+}
+
+func TestRefusedCodesAreAConditionOnceSeveralKnownCustomersInARowMeetThem(t *testing.T) {
+	f := func(refusal http.HandlerFunc, why string) {
+		t.Helper()
+		simulate(t, nil, func(r *rig) {
+			r.handle(provider.TokenPath, refusal)
+			r.run()
+			for owner := range uint64(failedUsersMax) {
+				r.wantUp(true, "")
+				for range 2 * failedUsersMax {
+					trip, code := r.depart()
+					trip.DeviceOwner = owner + 1
+					r.client.Identify(trip, code, issuer, 0)
+				}
+			}
+			r.wantUp(true, "provider-sign-ins-failing", why)
+			r.handle(provider.TokenPath, nil)
+			r.wantAccepted()
+			r.wantUp(true, "")
+		})
+	}
+	f(answerWith(http.StatusBadRequest, `{"error":"invalid_grant"}`), "invalid_grant")
+	f(answerWith(http.StatusBadRequest, `{"error":"invalid_request"}`), "invalid_request")
+	f(answerWith(http.StatusInternalServerError, ""), "status 500")
+}
+
+func TestMadeUpCodesRaiseNoConditionAndAreLoggedOnceAMinute(t *testing.T) {
+	for _, refusal := range append(oddRefusals, answerWith(http.StatusBadRequest, `{"error":"invalid_grant"}`)) {
+		simulate(t, nil, func(r *rig) {
+			r.answerUnknownCodes(refusal)
+			r.run()
+			for i := range uint64(180) {
+				r.client.Identify(Trip{DeviceOwner: i % 2 * customer}, "made-up", issuer, 0) // a stranger, and one customer
+				time.Sleep(time.Second)
+				r.wantUp(true, "")
+			}
+			if got := strings.Count(r.logged(), "no token for a code"); got != 3 {
+				r.Errorf("%d lines in three minutes:\n%s", got, r.logged())
+			}
+		})
+	}
+}
+
+func TestARateLimitThatMadeUpCodesUseUpIsNoCondition(t *testing.T) {
+	running(t, func(r *rig) {
+		r.handle(provider.TokenPath, answerWith(http.StatusTooManyRequests, ""))
+		for range 60 {
+			r.client.Identify(Trip{}, "made-up", issuer, 0)
+			time.Sleep(time.Second)
+			r.wantUp(true, "")
+		}
 	})
 }
 
@@ -199,7 +313,22 @@ func TestCheckFindsTheUsualMistakes(t *testing.T) {
 	f(nil, describes("response_types_supported", `["id_token"]`), "code flow", "")
 	f(nil, describes("code_challenge_methods_supported", `["plain"]`), "", "PKCE")
 	f(nil, describes("id_token_signing_alg_values_supported", `["HS256"]`), "none of RSA", "")
+	f(nil, func(r *rig) { r.answerUnknownCodes(answerWith(http.StatusBadRequest, `{"error":"invalid_request"}`)) }, "", "may refuse every code")
 	f(nil, func(r *rig) { r.publish() }, "no public signing key", "")
 	f(nil, signIn(http.RedirectHandler(bankURL+ReturnPath+"?error=invalid_scope", http.StatusFound).ServeHTTP), "invalid_scope", "")
 	f(nil, signIn(http.RedirectHandler("/login", http.StatusFound).ServeHTTP), "", "")
+
+	refuses := func(code string) func(*rig) { return signIn(redirectTo(bankURL + ReturnPath + "?error=" + code)) }
+	f(nil, refuses("invalid_request"), "invalid_request; it may demand pushed", "")
+	f(nil, refuses("invalid_request_object"), "invalid_request_object", "")
+	f(nil, refuses("Use+PAR"), "an error of its own", "")
+	f(nil, signIn(redirectTo("/oops?error=invalid_request")), "invalid_request", "")
+	f(nil, describes("require_pushed_authorization_requests", "true"), "demands pushed", "")
+	f(nil, describes("require_signed_request_object", "true"), "demands signed", "")
+	f(nil, describes("require_pushed_authorization_requests", "false"), "", "")
+	f(nil, describes("require_pushed_authorization_requests", `"false"`), "", "")
+	f(nil, describes("pushed_authorization_request_endpoint", `"`+issuer+`/par"`), "", "")
+	f(nil, refuses("temporarily_unavailable"), "", "temporarily_unavailable")
+	f(nil, refuses("access_denied"), "", "access_denied")
+	f(nil, signIn(answerWith(http.StatusForbidden, "")), "", "status 403")
 }

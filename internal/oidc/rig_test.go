@@ -144,6 +144,10 @@ func answerWith(status int, body string) http.HandlerFunc {
 	}
 }
 
+func redirectTo(address string) http.HandlerFunc {
+	return http.RedirectHandler(address, http.StatusFound).ServeHTTP
+}
+
 func hang(_ http.ResponseWriter, request *http.Request) { <-request.Context().Done() }
 
 func encode[T any](value T) json.RawMessage {

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// clockSkew is how long after its expiry a token is accepted, because the provider's clock may be behind.
+	// clockSkew is how far clocks may differ, and so how long after its expiry a token is accepted.
 	clockSkew = 2 * time.Minute
 	// authTimeSlack allows for iat and auth_time being whole seconds.
 	authTimeSlack = 2 * time.Second
@@ -53,8 +53,8 @@ func (c *Client) verify(ctx context.Context, m *metadata, raw string) (*gooidc.I
 	return token, nil
 }
 
-// customerOf checks that a verified token is of this trip, and reads the customer's id.
-func (c *Client) customerOf(token *gooidc.IDToken, t Trip, took time.Duration) (uint64, *fault) {
+// customerOf checks that a verified token is of this trip, and reads the customer's id. sent is the date of the answer that had it.
+func (c *Client) customerOf(token *gooidc.IDToken, t Trip, took time.Duration, sent time.Time) (uint64, *fault) {
 	var claims map[string]json.RawMessage // unlike a struct's fields, its keys match only in the same case
 	if token.Claims(&claims) != nil {
 		return 0, &fault{ErrToken, phrase.New("oidc.foreign")}
@@ -63,14 +63,15 @@ func (c *Client) customerOf(token *gooidc.IDToken, t Trip, took time.Duration) (
 	_ = json.Unmarshal(claims["azp"], &party) // whatever else it is, it is not the client's id
 	needsParty := claims["azp"] != nil || len(token.Audience) > 1
 	authTime, err := strconv.ParseFloat(string(claims["auth_time"]), 64)
-	// Both times are the provider's, so its clock need not agree with ours.
-	ageSeconds := float64(token.IssuedAt.Unix()) - authTime
+	ageSeconds := float64(providerNow(token.IssuedAt, sent, authTime).Unix()) - authTime
 	switch {
 	case needsParty && party != c.config.ClientID:
 		return 0, &fault{ErrToken, phrase.New("oidc.party")}
+	case token.Subject == "":
+		return 0, &fault{ErrToken, phrase.New("oidc.no-subject")}
 	case t.Nonce == "" || token.Nonce != t.Nonce:
 		return 0, &fault{ErrToken, phrase.New("oidc.nonce")}
-	case err != nil || ageSeconds < -clockSkew.Seconds():
+	case err != nil || token.IssuedAt.IsZero() || ageSeconds < -clockSkew.Seconds():
 		return 0, &fault{ErrToken, phrase.New("oidc.no-auth-time")}
 	case ageSeconds > (took + authTimeSlack).Seconds():
 		return 0, &fault{ErrToken, phrase.New("oidc.old-sign-in")}
@@ -82,6 +83,19 @@ func (c *Client) customerOf(token *gooidc.IDToken, t Trip, took time.Duration) (
 		return 0, &fault{ErrToken, phrase.New("oidc.bad-claim", "claim", c.config.Claim)}
 	}
 	return customer, nil
+}
+
+// providerNow returns the present by the clock that has given auth_time, which need not agree with ours. That is the token's iat,
+// unless the provider backdates it, as Entra ID does by five minutes. The answer's date is the second choice, because a proxy may set it.
+func providerNow(issued, sent time.Time, authTime float64) time.Time {
+	beforeSignIn := float64(issued.Add(authTimeSlack).Unix()) < authTime
+	longBeforeAnswer := sent.Sub(issued) > clockSkew
+	fitsOurClock := time.Since(issued).Abs() <= clockSkew
+	backdated := longBeforeAnswer && !fitsOurClock
+	if beforeSignIn || backdated {
+		return sent
+	}
+	return issued
 }
 
 // parseCustomer reads an id from a JSON string or number. Each id has one spelling, so that two values never name one customer.
