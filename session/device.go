@@ -79,6 +79,12 @@ func (s *Store) Recognise(session, passkeyDevice, device []byte) (customer journ
 	return owner.ID, profileOf(&owner).Tier, known
 }
 
+// DeviceIssuedTo returns the customer who was given this device cookie within DeviceLifetime, or 0. Unlike Recognise it does so
+// also after a new password, a recovery or a move to the identity provider. It authenticates nobody.
+func (s *Store) DeviceIssuedTo(device []byte) journal.CustomerID {
+	return s.openDevice(device, s.clock()).owner
+}
+
 // ownerOfDevice returns the customer whose known device has this cookie, or the zero Customer.
 func (s *Store) ownerOfDevice(device []byte) (owner journal.Customer, known bool) {
 	d := s.openDevice(device, s.clock())

@@ -135,6 +135,59 @@ func (s *Store) SignInByProvider(t *Trip, customer journal.CustomerID, device []
 	return s.enter(customer, known && owner.ID == customer, false, &result.Access)
 }
 
+// FreezeOffer names a customer who has returned from the provider, and may freeze with one click.
+type FreezeOffer struct {
+	Customer journal.CustomerID
+	Name     string
+}
+
+var freezeOfferKind = kind{"netbank offer to freeze v1", TripLifetime, func(g *generation) cipher.AEAD { return g.change }}
+
+// SealFreezeOffer returns a token for the customer whom the provider has named, which opens for TripLifetime.
+//
+// Errors: ErrNotAtProvider, ErrUnavailable, ErrNoKey.
+func (s *Store) SealFreezeOffer(customer journal.CustomerID) (string, error) {
+	s.directory.CatchUp(catchUpMax) // the customer may just have moved
+	if _, err := s.freezeOfferTo(customer); err != nil {
+		return "", err
+	}
+	memory := scratches.Get().(*scratch)
+	defer scratches.Put(memory)
+	now := s.clock()
+	content := binary.BigEndian.AppendUint64(nil, uint64(customer))
+	content = binary.BigEndian.AppendUint64(content, uint64(now.UnixMilli()))
+	return s.seal(&freezeOfferKind, content, memory, now)
+}
+
+// OpenFreezeOffer opens a token from SealFreezeOffer.
+//
+// Errors: ErrTrip, ErrNotAtProvider, ErrUnavailable.
+func (s *Store) OpenFreezeOffer(token []byte) (FreezeOffer, error) {
+	memory := scratches.Get().(*scratch)
+	defer scratches.Put(memory)
+	now := s.clock()
+	content, err := s.open(&freezeOfferKind, token, memory, now)
+	if err != nil || len(content) != 16 {
+		return FreezeOffer{}, ErrTrip
+	}
+	sealed := time.UnixMilli(int64(binary.BigEndian.Uint64(content[8:])))
+	if now.Sub(sealed) >= TripLifetime {
+		return FreezeOffer{}, ErrTrip
+	}
+	return s.freezeOfferTo(journal.CustomerID(binary.BigEndian.Uint64(content)))
+}
+
+func (s *Store) freezeOfferTo(id journal.CustomerID) (FreezeOffer, error) {
+	customer, err := s.customer(id)
+	if errors.Is(err, ErrUnavailable) {
+		return FreezeOffer{}, err
+	}
+	if !customer.ByProvider {
+		return FreezeOffer{}, ErrNotAtProvider
+	}
+	return FreezeOffer{Customer: id, Name: customer.Name}, nil
+}
+
 // FreezeByProvider freezes the customer whom the provider has named at the end of a trip.
 //
 // Errors: ErrNotAtProvider, ErrUnavailable.

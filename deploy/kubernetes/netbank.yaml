@@ -10,6 +10,8 @@ fair-line: true
 hold-payments: true
 # Gives every cookie the prefix __Host- or __Secure-. Turn it on in a new bank, or once no pod runs 0.4.0 or older.
 # prefix-cookies: true
+# With an identity provider, customers confirm a freeze. Turn it on in a new bank, or once no pod runs 0.6.0 or older.
+# confirm-freeze: true
 # Without a gateway that sends codes to customers' phones, remove both lines.
 message-gateway: https://sms.bank.example/v1/messages
 message-gateway-token-file: /gateway/token

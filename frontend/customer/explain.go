@@ -8,6 +8,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
 	"netbank/frontend/web"
 )
@@ -23,7 +24,8 @@ type trace struct {
 	code       string // the reason, as a code: the gate's, or the page's name
 	refusal    bool   // the code is one of RefusalCodes
 	payment    journal.PaymentID
-	kind       journal.Kind // of the payment, which decides the words
+	kind       journal.Kind   // of the payment, which decides the words
+	cause      *phrase.Phrase // see Explanation
 }
 
 // recordTrace remembers what a page said: a heading and a sentence, or only a sentence. It skips pages that raise no
@@ -35,8 +37,20 @@ func (c *Pages) recordTrace(q *request, reference string, t trace) {
 	if t.code == "" {
 		t.code = t.page
 	}
-	t.at, t.payment, t.kind = c.Bank.Now(), cmp.Or(q.subject(), q.denial), q.payment.Kind
+	t.at = c.Bank.Now()
+	t.payment = cmp.Or(q.subject(), q.denial)
+	t.kind = q.payment.Kind
+	t.cause = q.cause
 	c.traces.Add(reference, t)
+}
+
+// causeOf returns the cause of a refused return from the identity provider.
+func causeOf(err error) *phrase.Phrase {
+	var refusal phrase.Explainer
+	if errors.As(err, &refusal) {
+		return refusal.Explain()
+	}
+	return phrase.New("oidc.not-imported")
 }
 
 // Explanation explains a reference from a customer to the bank's support. It contains no account number.
@@ -63,6 +77,8 @@ type Explanation struct {
 	Stale                                bool                // Tell may be out of date: no leader confirms the state
 	// Matches are the numbers of the payments and mandates that a page's reference leads to. If there are several, none is explained.
 	Matches []string
+	// Cause says why a sign-in at the identity provider was refused. It is nil except at the node that showed the page.
+	Cause *phrase.Phrase
 }
 
 // Finder is the part of a node that finds the payment of a reference. The error is cluster.ErrWorker or
@@ -107,7 +123,7 @@ func (c *Pages) Why(reference string) (Explanation, bool, error) {
 
 // explainPage says what a page said, and how its payment stands now.
 func (c *Pages) explainPage(reference string, t *trace, ids []journal.PaymentID, remembered bool) Explanation {
-	e := Explanation{Reference: reference, Shown: moment(t.at)}
+	e := Explanation{Reference: reference, Shown: moment(t.at), Cause: t.cause}
 	for _, id := range ids {
 		e.Matches = append(e.Matches, id.String())
 	}

@@ -14,6 +14,10 @@ import (
 // showFreeze offers to block the online access: with one button in a session, and otherwise with any one factor. It sends no
 // code and asks for no second factor, because the customer may have lost the telephone.
 func (c *Pages) showFreeze(q *request) {
+	if q.QueryArgs().Has(providerParameter) {
+		c.showFreezeOffer(q)
+		return
+	}
 	s, _ := c.openSession(q)
 	if s != nil && !c.requireSession(q) {
 		return
@@ -21,7 +25,7 @@ func (c *Pages) showFreeze(q *request) {
 	view := web.Freeze{Frame: c.frame(q, "freeze-title"), Action: "/freeze"}
 	view.Advice = ""
 	c.alert(q, &view.Frame, "freeze-wrong", "freeze-malformed", "freeze-locked", "freeze-address", "freeze-session", "freeze-later",
-		"freeze-unseen", "passkey-unknown", "passkey-old", "passkey-whose")
+		"freeze-unseen", "freeze-refused", "freeze-again", "passkey-unknown", "passkey-old", "passkey-whose")
 	if s == nil {
 		view.Passkey, view.Forget = c.askPasskey(q, &view.Frame, session.ToFreeze, c.anyPasskeyDevice(q, nil), view.Action)
 	}
@@ -31,19 +35,55 @@ func (c *Pages) showFreeze(q *request) {
 	c.render(q, fasthttp.StatusOK, &view)
 }
 
-func (c *Pages) freeze(q *request) {
-	var frozen session.Frozen
-	var err error
-	deadline := time.Now().Add(PasswordBudget)
-	if q.PostArgs().Has("username") {
-		frozen, err = c.freezeByFactor(q, deadline)
-	} else if q.session, err = c.openSession(q); err == nil {
-		if !c.checkCSRF(q) {
-			return
-		}
-		frozen, err = c.Sessions.Freeze(q.session, deadline)
+// showFreezeOffer asks the customer whom the identity provider has just named to confirm the freeze.
+func (c *Pages) showFreezeOffer(q *request) {
+	token := q.Request.Header.Cookie(c.frozenCookie())
+	offer, err := c.Sessions.OpenFreezeOffer(token)
+	if err != nil { // the freeze may be done
+		c.redirect(q, "/frozen")
+		return
 	}
+	view := web.Freeze{Frame: c.frame(q, "freeze-title"), Action: freezePage, Offer: string(token), OfferedTo: offer.Name}
+	view.Advice = ""
+	c.render(q, fasthttp.StatusOK, &view)
+}
+
+// freezeByOffer takes only the offer that the browser holds, so that an older page freezes nobody. The freeze replaces it.
+func (c *Pages) freezeByOffer(q *request, deadline time.Time) {
+	token := q.Request.Header.Cookie(c.frozenCookie())
+	offer, err := c.Sessions.OpenFreezeOffer(token)
+	if err != nil || q.field("offer") != string(token) {
+		c.redirectToStep(q, "freeze", "freeze-unseen")
+		return
+	}
+	frozen, err := c.Sessions.FreezeByProvider(offer.Customer, deadline)
 	c.answerFreeze(q, frozen, err)
+}
+
+func (c *Pages) freeze(q *request) {
+	deadline := time.Now().Add(PasswordBudget)
+	switch {
+	case q.PostArgs().Has("offer"):
+		c.freezeByOffer(q, deadline)
+	case q.PostArgs().Has("username"):
+		frozen, err := c.freezeByFactor(q, deadline)
+		c.answerFreeze(q, frozen, err)
+	default:
+		c.freezeInSession(q, deadline)
+	}
+}
+
+func (c *Pages) freezeInSession(q *request, deadline time.Time) {
+	var err error
+	q.session, err = c.openSession(q)
+	if err != nil {
+		c.answerFreeze(q, session.Frozen{}, err)
+		return
+	}
+	if c.checkCSRF(q) {
+		frozen, err := c.Sessions.Freeze(q.session, deadline)
+		c.answerFreeze(q, frozen, err)
+	}
 }
 
 // answerFreeze leads to the page that confirms a freeze, or that says why there is none.
@@ -82,6 +122,7 @@ func (c *Pages) freezeByFactor(q *request, deadline time.Time) (session.Frozen, 
 	return c.Sessions.FreezeByPasswordOrCode(c.client(q), q.field("username"), q.field("password"), trimmed(q.RequestCtx, "code"), deadline)
 }
 
+// frozenCookie holds the proof of a freeze, or the offer of one.
 func (c *Pages) frozenCookie() string { return c.sessionCookie + "-frozen" }
 
 // showFrozen confirms a freeze to the browser that asked for it, while it holds. A thief could send the address to keep a

@@ -22,9 +22,11 @@ import (
 const (
 	// departureRetry is about when a page tries the departure again.
 	departureRetry = 5 * time.Second
-	// freezePage is the address at which a trip freezes, instead of signing in.
+	// freezePage is the address at which a trip begins that freezes, instead of signing in.
 	freezePage = "/freeze"
-	// providerParameter tells the page after a sign-out that the customer may still be signed in at the provider.
+	// confirmFreezePage is the address at which the customer then confirms. Without an offer, it leads to the result.
+	confirmFreezePage = freezePage + "?" + providerParameter + "=1"
+	// providerParameter tells the page for freezing, and that after a sign-out, that the customer has been at the provider.
 	providerParameter = "provider"
 )
 
@@ -213,41 +215,67 @@ func (c *Pages) returnFromProvider(q *request) {
 		c.storePass(q, session.Pass{Payment: q.payment.ID, In: true, Began: trip.Pass.Began})
 	}
 	c.logProviderFailure(q, answer.failure)
-	_, noSession := c.openSession(q)
+	tripUsed, reloaded := c.wasNoted(q, &answer)
 	switch {
-	case noSession == nil && trip.From != freezePage: // by another tab, or this return was loaded before
+	case reloaded && trip.From == freezePage:
+		c.redirect(q, confirmFreezePage)
+	case reloaded:
 		c.redirect(q, trip.From)
-	case answer.code == "" || !inTime || !trip.BeganIn(q.Request.Header.Cookie(c.tripCookie())):
+	case !trip.BeganIn(q.Request.Header.Cookie(c.tripCookie())): // anybody can send such a link, so it signs nobody out
 		c.answerTripFailed(q, trip, session.ErrTrip)
 	case trip.From == freezePage:
-		c.freezeAfterTrip(q, trip, &answer)
+		c.freezeAfterTrip(q, trip, &answer, inTime && !tripUsed)
+	case answer.code == "":
+		c.answerNoCode(q, trip)
+	case !inTime:
+		c.forgetSession(q)
+		c.answerTripFailed(q, trip, session.ErrTrip)
 	default:
 		c.signInAfterTrip(q, trip, &answer)
 	}
 }
 
+// answerNoCode answers a return with which the provider has signed nobody in. Keycloak sends one when its own customer presses Back,
+// so a session stays. But the browser is shown whose it is, and not led into it.
+func (c *Pages) answerNoCode(q *request, trip *session.Trip) {
+	if _, err := c.openSession(q); err == nil {
+		c.redirectToStep(q, "session", "")
+		return
+	}
+	c.answerTripFailed(q, trip, session.ErrTrip)
+}
+
 // identify asks the provider who has signed in.
-func (c *Pages) identify(trip *session.Trip, answer *providerAnswer) (journal.CustomerID, error) {
+func (c *Pages) identify(q *request, trip *session.Trip, answer *providerAnswer) (journal.CustomerID, error) {
 	took := c.Bank.Now().Time().Sub(trip.Departed)
-	id, err := c.Provider.Identify(secretsOf(trip), answer.code, answer.issuer, took)
+	returned := secretsOf(trip)
+	returned.DeviceOwner = uint64(c.Sessions.DeviceIssuedTo(q.Request.Header.Cookie(c.deviceCookie)))
+	id, err := c.Provider.Identify(returned, answer.code, answer.issuer, took)
 	return journal.CustomerID(id), err
 }
 
+// signInAfterTrip leaves the browser with a session of the customer whom the provider names, or with none. Whoever has signed
+// in there may be a second person, at another tab or after Back.
 func (c *Pages) signInAfterTrip(q *request, trip *session.Trip, answer *providerAnswer) {
-	// A code is valid once, so a reload must share the answer of the request that is under way.
-	shared, err, _ := c.returns.Do(answer.state, func() (any, error) {
-		customer, err := c.identify(trip, answer)
-		if err != nil {
-			return nil, err
+	present, _ := c.openSession(q)
+	outcome, err := c.actForIdentified(q, trip, answer, func(customer journal.CustomerID) (tripOutcome, error) {
+		if present != nil && present.Customer == customer {
+			return tripOutcome{}, nil
 		}
 		signed, err := c.Sessions.SignInByProvider(trip, customer, q.Request.Header.Cookie(c.deviceCookie), time.Now().Add(SignInBudget))
 		if err == nil && q.link == "" {
 			c.departures.Add(1)
 		}
-		return &signed, err
+		return tripOutcome{signedIn: &signed}, err
 	})
 	if err != nil {
+		c.forgetSession(q)
 		c.answerTripFailed(q, trip, err)
+		return
+	}
+	c.noteReturn(q, answer.state, answer.code)
+	if outcome.signedIn == nil {
+		c.redirect(q, trip.From)
 		return
 	}
 	next := "payments"
@@ -256,32 +284,58 @@ func (c *Pages) signInAfterTrip(q *request, trip *session.Trip, answer *provider
 	} else if q.forMandates() {
 		next = "mandates"
 	}
-	c.beginSession(q, shared.(*session.SignedIn), q.step(next))
+	c.beginSession(q, outcome.signedIn, q.step(next))
 }
 
-func (c *Pages) freezeAfterTrip(q *request, trip *session.Trip, answer *providerAnswer) {
-	var frozen session.Frozen
-	customer, err := c.identify(trip, answer)
-	if err == nil {
-		frozen, err = c.Sessions.FreezeByProvider(customer, time.Now().Add(SubmitBudget))
+// freezeAfterTrip freezes the customer whom the provider names. With ConfirmFreeze it asks first, because the provider's form looks
+// like any sign-in, and somebody else may have left it open. Any return uses the trip up.
+func (c *Pages) freezeAfterTrip(q *request, trip *session.Trip, answer *providerAnswer, usable bool) {
+	c.forgetSession(q)
+	if !usable {
+		c.answerTripFailed(q, trip, session.ErrTrip)
+		return
 	}
+	c.noteReturn(q, answer.state, "")
+	if answer.code == "" {
+		c.answerTripFailed(q, trip, session.ErrTrip)
+		return
+	}
+	outcome, err := c.actForIdentified(q, trip, answer, func(customer journal.CustomerID) (tripOutcome, error) {
+		if c.ConfirmFreeze {
+			offer, err := c.Sessions.SealFreezeOffer(customer)
+			return tripOutcome{freezeOffer: offer}, err
+		}
+		frozen, err := c.Sessions.FreezeByProvider(customer, time.Now().Add(SubmitBudget))
+		return tripOutcome{frozen: frozen}, err
+	})
 	if err != nil {
 		c.answerTripFailed(q, trip, err)
 		return
 	}
-	c.answerFreeze(q, frozen, nil)
+	c.noteReturn(q, answer.state, answer.code)
+	if !c.ConfirmFreeze {
+		c.answerFreeze(q, outcome.frozen, nil)
+		return
+	}
+	c.setCookie(q.RequestCtx, c.frozenCookie(), outcome.freezeOffer, session.TripLifetime)
+	c.redirect(q, confirmFreezePage)
 }
 
 // answerTripFailed says why a trip has done nothing.
 func (c *Pages) answerTripFailed(q *request, trip *session.Trip, err error) {
 	refused := errors.Is(err, oidc.ErrToken) || errors.Is(err, session.ErrNotAtProvider)
+	invalid := errors.Is(err, session.ErrTrip) || errors.Is(err, oidc.ErrCode)
 	if refused {
+		q.cause = causeOf(err)
 		shown := q.reference(&trace{page: "provider-refused", text: "provider-refused-text"})
 		c.Logger.Warn("customer: a return from the identity provider was refused", "shown", shown, "reference", edge.Reference(q.RequestCtx), "error", err)
 	}
 	switch {
 	case trip.From == freezePage && refused:
-		c.redirectToStep(q, "freeze", "freeze-wrong")
+		q.Request.SetRequestURI(with(freezePage, "why", "freeze-refused"))
+		c.showFreeze(q) // after a redirect, the page would have another reference than the log
+	case trip.From == freezePage && invalid:
+		c.redirectToStep(q, "freeze", "freeze-again")
 	case trip.From == freezePage:
 		c.redirectToStep(q, "freeze", "freeze-later")
 	case refused:
@@ -293,7 +347,7 @@ func (c *Pages) answerTripFailed(q *request, trip *session.Trip, err error) {
 		c.redirectToStep(q, "blocked", "")
 	case errors.Is(err, oidc.ErrUnavailable):
 		c.redirectToStep(q, "", "provider-down")
-	case errors.Is(err, session.ErrTrip), errors.Is(err, oidc.ErrCode):
+	case invalid:
 		c.redirectToStep(q, "", "provider-again")
 	default:
 		c.refuse(q, noLeader(), "")

@@ -3,6 +3,7 @@ package customer
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
@@ -71,6 +72,7 @@ func (i *identity) serve(h *fixture) *fixture {
 	h.pages.Provider = oidc.New(oidc.Config{
 		Issuer: issuer, ClientID: "netbank", Secret: func() string { return "secret" }, Claim: "customer_id", PublicURL: h.pages.PublicURL, Transport: i,
 	})
+	h.pages.ConfirmFreeze = true // as init sets it
 	h.pages.Provider.Probe(context.Background())
 	i.exchanges.Store(0) // the probe has tried the secret
 	var err error
@@ -241,8 +243,9 @@ func TestProvider_TwoTabsAndAReloadedReturnEachLeadToTheirPayment(t *testing.T) 
 		f(firstBack, first)
 		f(secondBack, second)
 		f(firstBack, first)
-		if n := i.exchanges.Load(); n != 1 {
-			t.Errorf("%d codes were exchanged, want 1", n)
+		f(secondBack, second)
+		if n := i.exchanges.Load(); n != 2 || h.epoch() != 1 {
+			t.Errorf("%d codes were exchanged for %d sessions, want 2 for 1", n, h.epoch())
 		}
 	})
 }
@@ -370,14 +373,21 @@ func TestProvider_ARefusalHasAReferenceUnderWhichTheLogSaysWhy(t *testing.T) {
 	f := func(from, username, dropped, why string) {
 		t.Helper()
 		withProvider(t, func(t *testing.T, h *fixture, i *identity, v traveller) {
+			name := "refused; why=provider-refused"
+			if from == freezePage {
+				name = "freeze; why=freeze-refused"
+			}
 			if from == "" {
 				_, from = h.pay()
 			}
 			i.edit = func(claims map[string]json.RawMessage) { delete(claims, dropped) }
-			p := v.travels(from, username).wantName(t, "refused; why=provider-refused")
+			p := v.travels(from, username).wantName(t, name)
 			reference := shownReference.FindStringSubmatch(p.body)[1]
 			if log := h.logs.String(); !strings.Contains(log, reference) || !strings.Contains(log, why) {
 				t.Errorf("the log lacks %q or %q: %s", reference, why, log)
+			}
+			if e, _, _ := h.pages.Why(reference); !strings.Contains(e.Cause.String(), why) {
+				t.Errorf("the cause is %q; want %q", e.Cause, why)
 			}
 			if _, found, _ := h.bank.CustomerByID(1 << 60); found || h.epoch() != 0 {
 				t.Error("a customer or a session was made")
@@ -387,6 +397,47 @@ func TestProvider_ARefusalHasAReferenceUnderWhichTheLogSaysWhy(t *testing.T) {
 	f("", "stranger", "", "no customer with this id")
 	f("", "anna", "customer_id", "customer_id")
 	f("/sign-in", "anna", "auth_time", "auth_time")
+	f(freezePage, "anna", "auth_time", "auth_time")
+	f(freezePage, "anna", "customer_id", "customer_id")
+	f(freezePage, "stranger", "", "no customer with this id")
+}
+
+func TestProvider_RefusedCodesAreAConditionOnlyFromCustomersDevices(t *testing.T) {
+	withProvider(t, func(t *testing.T, h *fixture, i *identity, _ traveller) {
+		returnsWithRefusedCode := func(v traveller) {
+			back := v.types(v.departs(v.open("/sign-in")), "anna")
+			v.open(strings.Replace(back, "code=", "code=x", 1)).wantName(t, "sign-in; why=provider-again")
+		}
+		deviceFromBeforeTheMove := func(id journal.CustomerID) string {
+			username := fmt.Sprint("customer-", id)
+			h.put(id, username, fmt.Sprint("62220200000088", id))
+			h.bank.Skip(time.Minute)
+			v := h.browser()
+			_, link := h.pay()
+			v.pay(link, username)
+			h.moveToProvider(id)
+			return v.cookies[h.pages.deviceCookie]
+		}
+		var devices []traveller
+		for id := journal.CustomerID(20); id < 25; id++ {
+			v := i.traveller(t, h.browser())
+			v.cookies[h.pages.deviceCookie] = deviceFromBeforeTheMove(id)
+			devices = append(devices, v)
+			returnsWithRefusedCode(i.traveller(t, h.browser()))
+			forger := i.traveller(t, h.browser())
+			forger.cookies[h.pages.deviceCookie] = strings.ToLower(v.cookies[h.pages.deviceCookie])
+			returnsWithRefusedCode(forger)
+		}
+		for _, v := range devices {
+			if all := h.pages.Provider.Conditions(); len(all) > 0 {
+				t.Fatalf("too early: %v", all)
+			}
+			returnsWithRefusedCode(v)
+		}
+		if all := h.pages.Provider.Conditions(); len(all) != 1 || !strings.Contains(all[0].Text, "invalid_grant") {
+			t.Errorf("the conditions are %v", all)
+		}
+	})
 }
 
 func TestProvider_WhileItIsDownThePagesSaySoAndAllElseGoesOn(t *testing.T) {
@@ -419,10 +470,10 @@ func TestProvider_FreezesWithoutASessionEvenWhileAThiefSignsIn(t *testing.T) {
 		departure := thief.departs(thief.open("/sign-in"))
 		h.close(true)
 		h.bank.line.ProviderFull = true
-		i.traveller(t, h.browser()).travels("/freeze", "bert").wantName(t, "freeze; why=freeze-wrong")
+		i.traveller(t, h.browser()).travels("/freeze", "bert").wantName(t, "freeze; why=freeze-refused")
 		back := v.types(v.departs(v.open("/freeze")), "anna")
 		thief.open(thief.types(departure, "anna")).wantName(t, "payments")
-		v.open(back).wantName(t, "frozen")
+		v.confirmsFreeze(v.open(back)).wantName(t, "frozen")
 		if other, _, _ := h.bank.Access(bert); !h.frozen() || other.Blocked {
 			t.Errorf("anna is frozen: %v; bert: %v", h.frozen(), other.Blocked)
 		}

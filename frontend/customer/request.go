@@ -12,6 +12,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 	"netbank/frontend/web"
 	"netbank/session"
 )
@@ -49,6 +50,7 @@ type request struct {
 	unsure        bool             // a confirmation may have been submitted, and it is not known whether it was recorded
 	heading       string           // key of the page's heading, without -title; see pageHeader
 	why           string           // code of the alert or the refusal that the page shows; empty if it shows none
+	cause         *phrase.Phrase   // of that refusal, for the bank's staff alone; nil if the code says it all
 }
 
 // id returns the payment's number in the path, or "" if the page belongs to no payment.

@@ -132,6 +132,7 @@ func (c *Pages) setNewPassword(q *request) {
 			c.Logger.Info("customer: a forgotten password was reset", "customer", r.Customer, "reference", edge.Reference(q.RequestCtx))
 			c.tell(q, r.Customer, r.Epoch, "text-password-reset")
 		}
+		c.forgetSession(q) // the next page leads to the sign-in
 		c.redirectToStep(q, "password-set", "")
 	case errors.As(err, &unfit):
 		c.redirectToStep(q, "new-password", "password-"+string(unfit.Why))

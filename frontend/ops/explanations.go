@@ -38,6 +38,9 @@ func meaningOf(c *Case) *phrase.Phrase {
 	if c.Denial != nil && c.Kind != "" {
 		return explain("meaning", journal.ReasonRiskDenied.String())
 	}
+	if c.Cause != nil {
+		return phrase.New("provider-refused-because", "cause", c.Cause)
+	}
 	usual := explain("meaning", c.Code)
 	if queued := c.State == journal.StateReceived.String() && c.Uncertain; queued && (usual == nil || c.Code == c.State) {
 		return explain("meaning", "confirmation-queued")

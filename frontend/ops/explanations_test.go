@@ -3,6 +3,8 @@ package ops
 import (
 	"strings"
 	"testing"
+
+	"netbank/cluster/phrase"
 )
 
 // "core said 14" told nobody anything.
@@ -18,4 +20,15 @@ func TestSupportLearnsWhyTheCoreDeclined(t *testing.T) {
 	f("rejected", "51", "There is too little money in the customer's account (51).") // by the reference of a page
 	f("declined", "57", "The core declined the payment.")
 	f("rejected", "", "The payment was not made.")
+}
+
+func TestARefusedSignInIsExplainedByItsCause(t *testing.T) {
+	c := &Case{Explained: Explained{Code: "provider-refused", State: "received", Cause: phrase.New("oidc.no-claim", "claim", "customer_id")}}
+	if got := meaningOf(c).String(); !strings.Contains(got, "no claim customer_id") {
+		t.Error(got)
+	}
+	c.Cause = nil // as at another node
+	if got := meaningOf(c).String(); !strings.Contains(got, "The node that showed the page") {
+		t.Error(got)
+	}
 }

@@ -74,7 +74,7 @@ func TestEveryCodeHasAMeaningForWhoWorksAtTheBank(t *testing.T) {
 	for r := gate.Reason(1); r < gate.Reasons; r++ {
 		f(r.String())
 	}
-	for _, code := range []string{"busy", "address", "rate"} { // of the pages
+	for _, code := range []string{"busy", "address", "rate", "provider-refused", "provider-again", "provider-down"} { // of the pages
 		f(code)
 	}
 	for r := journal.ReasonNone; r <= journal.ReasonCoreUnavailable; r++ {

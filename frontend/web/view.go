@@ -145,6 +145,9 @@ type Freeze struct {
 	Forget  *Form        // the same
 
 	Provider *Provider // the same
+
+	Offer     string // token with which a customer who has returned from the provider freezes; empty for all others
+	OfferedTo string // that customer's name
 }
 
 // about returns the attributes of a field that goes with a user name: the id of its hint, and what the alert says of it.

@@ -19,6 +19,7 @@ var leftOut = map[string][]string{
 	"workers need a cluster":                         {"join-by-key", "scale", "scale-dir", "scale-port"},
 	"there is no balancer":                           {"proxy-from"},
 	"no other cluster uses the core":                 {"reference-range"},
+	"there is no provider; UseProvider adds it":      {"confirm-freeze"},
 	"only partners use TLS":                          {"core-pin", "customer-cert", "customer-key", "prefix-cookies", "operator-cert", "operator-key", "operator-ca"},
 }
 

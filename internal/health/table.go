@@ -149,6 +149,7 @@ var table = []Row{
 	row("no-payment-id", Note, Cluster, "advice.no-payment-id"),
 	row("no-hold-payments", Note, Cluster, "advice.no-hold-payments"),
 	row("no-fair-line", Note, Cluster, "advice.no-fair-line"),
+	row("no-confirm-freeze", Note, Cluster, "advice.no-confirm-freeze"),
 	row("no-limits", Note, Cluster, "advice.no-limits"),
 	row("no-import-approval", Note, Cluster, "advice.no-import-approval"),
 	row("no-new-record-approval", Note, Cluster, "advice.no-new-record-approval"),

@@ -282,6 +282,7 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 		for _, s := range d.Provider().settings() {
 			args = append(args, "--"+s.name, s.value)
 		}
+		args = append(args, "--confirm-freeze")
 	}
 	if d.HoldPayments {
 		args = append(args, "--hold-payments")

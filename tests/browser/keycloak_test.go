@@ -72,6 +72,23 @@ func TestKeycloak(t *testing.T) {
 		k.signIn(v, "ben")
 		v.finishesPayment(id) // with ben's authenticator
 	})
+	t.Run("BackAfterAMistypedPasswordKeepsTheSession", func(t *testing.T) {
+		v := bank.visit(t, browser, "en")
+		id, link := bank.simplePay(t)
+		v.open(link)
+		v.click("#provider")
+		v.fill("#username", "anna")
+		v.fill("#password", "mistyped")
+		v.click("#kc-login")
+		v.reads("Invalid username or password")
+		v.fill("#password", k.password)
+		v.click("#kc-login")
+		v.sees(".reserved-text")
+		v.back() // Keycloak answers with an error, because she is signed in there
+		v.arrivesAt(v.host() + "/pay/" + id + "/session")
+		v.open(link)
+		v.sees(".reserved-text")
+	})
 	t.Run("AUserWithoutTheAttributeIsRefused", func(t *testing.T) {
 		v := bank.visit(t, browser, "en")
 		_, link := bank.simplePay(t)

@@ -132,6 +132,8 @@ func (b *npmBank) freezes(t *testing.T) {
 	v.open(v.host() + "/freeze")
 	v.click("#provider")
 	v.logsIn(v.who.Username)
+	v.reads("One step is left")
+	v.click("button.go")
 	v.reads("Your account is frozen")
 
 	// The provider still has a session, and still lets the customer in.
@@ -155,6 +157,11 @@ func (b *npmBank) walk(i *inspector) {
 	i.sees(".state.bad")
 	i.look("provider-refused")
 	i.at("freeze-provider", i.host()+"/freeze")
+	i.at("freeze-provider-again", i.host()+"/freeze?why=freeze-again")
+	i.click("#provider")
+	i.logsIn("stranger")
+	i.sees("#alert")
+	i.look("freeze-provider-refused")
 	i.at("reset-provider", i.host()+"/reset")
 
 	i.open(link)
@@ -166,6 +173,11 @@ func (b *npmBank) walk(i *inspector) {
 	i.at("security-provider", i.host()+"/security")
 	i.signsOut()
 	i.look("signed-out-provider")
+	i.open(i.host() + "/freeze")
+	i.click("#provider")
+	i.logsIn(i.who.Username)
+	i.sees(`form:has([name="offer"])`)
+	i.look("freeze-provider-confirm")
 }
 
 // crowdsTheProvider sends customers to the provider until the line waits for it. It returns the payment with which v is in line.

@@ -53,6 +53,7 @@ type Config struct {
 	NoLine        bool          `help:"Refuse new customers when too many come, instead of holding them in the waiting room. The same on every node." group:"Customer pages:"`
 	FairLine      bool          `help:"Share the line's turns among partners by weight, let better tiers go ahead, and keep one partner's sale from using up the bank's limits. The same on every coordinator." group:"Customer pages:"`
 	PrefixCookies bool          `help:"Over HTTPS, give every cookie the prefix __Host- or __Secure-, also the pass of the waiting room. Turn it on once no node runs 0.4.0 or older." group:"Customer pages:"`
+	ConfirmFreeze bool          `help:"After a freeze through the identity provider, ask the customer to confirm it. Otherwise a form that was left open there freezes whoever signs in with it. Turn it on once no node runs 0.6.0." group:"Customer pages:"`
 	ConfirmWait   time.Duration `help:"How long a confirmed payment may wait in the queue for the core, 5s to 2m; 0 turns the queue off. A node that is being stopped serves its queue first. No effect with --no-line." default:"60s" group:"Customer pages:"`
 	SessionCache  int           `help:"For how many signed-in customers the node caches what their pages show, at about 2 kB each. 0 turns the cache off." default:"100000" group:"Customer pages:"`
 	BreachedFile  string        `help:"File with leaked passwords, created by 'netbank breached build'. Customers cannot choose them. A few thousand common passwords are refused without this file." type:"path" group:"Customer pages:"`

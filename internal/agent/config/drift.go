@@ -31,7 +31,7 @@ func (c *Config) SettingChecksums() map[string]uint32 {
 		"--risk-url": c.RiskURL != "", "--risk-timeout": c.RiskTimeout, "--risk-silent-max": c.RiskSilentLimits(),
 		"--oidc-issuer": c.OIDCIssuer, "--oidc-client-id": c.OIDCClientID, "--oidc-secret-in-body": c.OIDCSecretInBody, "--oidc-scopes": c.OIDCScopes,
 		"--oidc-customer-claim": c.OIDCCustomerClaim, "--oidc-password-url": c.OIDCPasswordURL, "--oidc-passkeys": c.OIDCPasskeys,
-		"--currencies": currencies, "TZ": time.Now().Format("-0700"),
+		"--confirm-freeze": c.ConfirmFreeze, "--currencies": currencies, "TZ": time.Now().Format("-0700"),
 	} {
 		all[flag] = crc32.ChecksumIEEE(fmt.Append(nil, value))
 	}

@@ -18,6 +18,8 @@ bank-name: {{printf "%q" .BankName}}
 customer-url: {{printf "%q" .URL.String}}
 # Over HTTPS, every cookie has the prefix __Host- or __Secure-.
 prefix-cookies: true
+# With an identity provider, a customer who has signed in there to freeze the account confirms that here.
+confirm-freeze: true
 # Partners share the waiting line by weight, so that a sale of one does not hold up the others.
 fair-line: true
 {{- with .Given "message-"}}{{.}}{{else}}

@@ -36,6 +36,8 @@ type Explained struct {
 	// Matches are the numbers of the payments and mandates that a page's reference leads to. A Case has them only if there are
 	// several, and then explains none of them.
 	Matches []string `json:"matches,omitempty"`
+	// Cause says why a sign-in at the identity provider was refused; may be nil. It is sent as part of a Case's Meaning.
+	Cause *phrase.Phrase `json:"-"`
 }
 
 // CoreSaid lists the core's own response codes, each with the request that it answered; empty: there was no answer.
