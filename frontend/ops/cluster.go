@@ -107,6 +107,8 @@ type ClusterNode struct {
 	Standby string
 	// These are parallel to NotReady and Warnings; nil: those are shown untranslated.
 	NotReadyPhrases, WarningPhrases []*phrase.Phrase
+	// Stopping says that the node is being stopped in order, or has been. It may still count as up.
+	Stopping bool
 }
 
 // States of a standby worker.

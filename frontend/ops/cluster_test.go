@@ -286,6 +286,34 @@ func TestChangesOfTheClusterAreForeseenAndRefusedWhenTheyDoHarm(t *testing.T) {
 	f(three(), "/api/v1/cluster/lead", `{"reason":"`+strings.Repeat("x", LineBytesMax)+`"}`, 400, fmt.Sprint(LineBytesMax))
 }
 
+func TestADrainWarnsIfTheQuorumNeedsTheNode(t *testing.T) {
+	f := func(m *fakeCluster, node int, warning string) {
+		t.Helper()
+		path := fmt.Sprintf("/api/v1/cluster/nodes/%d/drain?dryRun=1", node)
+		w := send(clusterPort(t, &fakeBank{}, m), "POST", path, token, `{"reason":"x"}`)
+		said := w.Body.String()
+		if w.Code != http.StatusOK || !strings.Contains(said, warning) || strings.Contains(said, "Warning") != (warning != "") {
+			t.Errorf("node %d: %d %s, want %q", node, w.Code, said, warning)
+		}
+	}
+	const lost = "without it only 1 of 3 coordinators can commit, and 2 are needed"
+	drained := func(n *ClusterNode) { n.Draining = since }
+	noVote := func(n *ClusterNode) { n.Voter = false }
+	f(three().down(3), 2, lost)
+	f(three().down(3), 1, lost)
+	f(three().down(3).change(2, drained), 2, lost)
+	f(three().change(3, func(n *ClusterNode) { n.Stopping = true }), 2, lost)
+	f(three().change(3, func(n *ClusterNode) { n.Lag = LagWarnEntries + 1 }), 2, lost)
+	f(three().change(3, noVote), 2, "only 1 of 2 coordinators")
+	f(three().follower(), 2, "only a leader knows")
+
+	f(three(), 2, "")
+	f(three().change(3, drained), 2, "")
+	f(three().down(3), 3, "")
+	f(three().down(3), 4, "")
+	f(three().change(2, noVote).change(3, noVote), 1, "")
+}
+
 // A follower's list of members may be out of date: it does not refuse what the leader may allow.
 func TestFollowerLeavesTheRefusalToTheLeader(t *testing.T) {
 	m := three().follower()

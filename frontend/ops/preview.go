@@ -90,21 +90,23 @@ func previewPromote(m *Members, node uint32) (sentences, error) {
 // previewDrain describes the effect of draining a node, or returns why it is refused.
 func previewDrain(m *Members, node uint32, force bool) (sentences, error) {
 	n, err := findNode(m, node)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case n.Draining != nil:
-		return append(elsewhere(m), phrase.New("effect.drained-already", "n", node, "time", *n.Draining)), nil
+	}
+	effect := elsewhere(m)
+	if risk := m.QuorumRisk(node); risk != nil {
+		effect = append(effect, phrase.Warning(risk))
 	}
 	serve, lead := api.Without(m, node)
 	switch {
+	case n.Draining != nil:
+		return append(effect, phrase.New("effect.drained-already", "n", node, "time", *n.Draining)), nil
 	case serve == 0 && !force:
 		return nil, api.Refuse("problem.last-node", "n", node)
 	case serve == 0:
-		return append(elsewhere(m), phrase.New("effect.drain-last", "n", node)), nil
+		return append(effect, phrase.New("effect.drain-last", "n", node)), nil
 	}
-	effect := append(elsewhere(m),
-		phrase.New("effect.drain", "n", node))
+	effect = append(effect, phrase.New("effect.drain", "n", node))
 	switch {
 	case n.Leader && lead > 0:
 		effect = append(effect, phrase.New("effect.hands-over"))

@@ -64,7 +64,7 @@ func clusterNodeOf(n *membership.NodeStatus) ops.ClusterNode {
 		Up: n.Up, Since: n.Since, Applied: n.Applied, Lag: n.Lag, Known: n.Known,
 		Version: n.Version, CertificateEnd: n.CertificateEnd, Warnings: n.Warnings,
 		Draining: n.Draining, DrainReason: n.DrainReason, Left: n.Left, Ready: n.Ready, NotReady: n.NotReady, Serving: n.Serving,
-		NotReadyPhrases: n.NotReadyPhrases, WarningPhrases: n.WarningPhrases, Load: n.Pressure,
+		NotReadyPhrases: n.NotReadyPhrases, WarningPhrases: n.WarningPhrases, Load: n.Pressure, Stopping: n.Stopping,
 	}
 	if n.Activity != nil {
 		node.RefusedSecret = n.Activity.RefusedSecret

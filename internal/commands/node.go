@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -27,9 +28,9 @@ Any node of the cluster can be asked. Exit code 75 means that the outcome is not
 type nodeDrain struct {
 	changeCommand
 	Node  uint32 `arg:"" help:"Number of the node."`
-	Force bool   `help:"Drain the node even if no other node can take its customers and payments stop."`
+	Force bool   `help:"Go on even if payments stop: no other node can take the customers, or, with --wait, the quorum needs this node."`
 
-	Wait time.Duration `help:"Wait up to this long until the node has no connections and no payments left; 0s: do not wait." default:"0s"`
+	Wait time.Duration `help:"Wait up to this long until the node can be stopped; 0s: do not wait." default:"0s"`
 }
 
 // Help is what `netbank node drain --help` says first.
@@ -43,12 +44,12 @@ The node reports that it is not ready, so balancers send customers to other node
 over to another coordinator. It stays drained, even after a restart, until "netbank node undrain". Its /readyz shows how many connections are left.
 
 With --wait the command returns when the node can be stopped: balancers have had time to notice (--drain-notice), all connections of customers and
-partners are closed, and none of the node's payments is inside the core.
+partners are closed, none of the node's payments is inside the core, and the other coordinators, if there are any, have a quorum without it.
 
-Exit codes with --wait: 0 nothing is left; 75 something is still left, or this node cannot know. The node stays drained in both cases.`
+Exit codes with --wait: 0 the node can be stopped; 75 it cannot yet, or this node cannot know. The node stays drained in both cases.`
 }
 
-// Run drains a node, and with --wait waits until it has no connections and payments left.
+// Run drains a node, and with --wait waits until it can be stopped.
 func (c *nodeDrain) Run(t *terminal) error {
 	if c.Wait < 0 {
 		return usage("--wait is %v; it must be 0s or more", c.Wait)
@@ -60,43 +61,58 @@ func (c *nodeDrain) Run(t *terminal) error {
 	return c.change(t, fmt.Sprintf("/api/v1/cluster/nodes/%d/drain", c.Node), ops.NodeRequest{Force: c.Force, Reason: c.Reason}, after)
 }
 
-// await returns when the node has no connections and payments left.
+// await returns when the node has no connections and payments left, and the quorum does not need it.
 func (c *nodeDrain) await(t *terminal, began time.Time) error {
 	say := func(format string, args ...any) {
 		if !c.JSON {
 			t.say("%6.1f s  %s", time.Since(began).Seconds(), fmt.Sprintf(format, args...))
 		}
 	}
-	var told *int64
+	told := ""
 	for {
-		left, err := c.left()
-		switch {
-		case err != nil:
+		m, err := c.fetchMembers()
+		if err != nil {
 			return err
-		case left != nil && *left == 0:
+		}
+		left, err := c.left(m)
+		if err != nil {
+			return err
+		}
+		progress := told
+		obstacle := fmt.Sprintf("node %d still has connections or payments after %v; it stays drained: repeat the command to wait longer", c.Node, c.Wait)
+		switch risk := m.QuorumRisk(c.Node); {
+		case risk != nil && !c.Force:
+			progress = fmt.Sprintf("node %d: waiting until the other coordinators have a quorum without it", c.Node)
+			obstacle = fmt.Sprintf("%s The node stays drained: repeat the command to wait longer, or add --force to accept that payments stop", risk)
+		case left == nil:
+		case *left == 0:
 			say("node %d has no connections and no payments left", c.Node)
 			return nil
-		case left != nil && (told == nil || *told != *left):
-			say("node %d: %d connections and payments left", c.Node, *left)
-			told = left
+		default:
+			progress = fmt.Sprintf("node %d: %d connections and payments left", c.Node, *left)
+		}
+		if progress != told {
+			say("%s", progress)
+			told = progress
 		}
 		if time.Since(began) > c.Wait {
-			return &exit.Error{Code: exitNotNow, Err: fmt.Errorf("node %d still has connections or payments after %v; it stays drained: repeat the command to wait longer", c.Node, c.Wait)}
+			return &exit.Error{Code: exitNotNow, Err: errors.New(obstacle)}
 		}
 		time.Sleep(scalePollEvery)
 	}
 }
 
-// left returns how many connections and payments the node has left; nil: not known yet.
-func (c *nodeDrain) left() (*int64, error) {
+func (c *nodeDrain) fetchMembers() (*ops.Members, error) {
 	text, err := c.call(http.MethodGet, "/api/v1/cluster", nil)
 	if err != nil {
 		return nil, err
 	}
-	var m ops.Members
-	if err := decodeAnswer(text, &m); err != nil {
-		return nil, err
-	}
+	m := new(ops.Members)
+	return m, decodeAnswer(text, m)
+}
+
+// left returns how many connections and payments the node has left; nil: not known yet.
+func (c *nodeDrain) left(m *ops.Members) (*int64, error) {
 	leader := ""
 	for i := range m.Nodes {
 		if n := &m.Nodes[i]; n.Leader {

@@ -71,11 +71,12 @@ type Node struct {
 	Core           *CoreStatus `json:"core,omitempty"`     // its own connection to the core
 	Draining       *time.Time  `json:"draining,omitempty"` // since when no customers are to be sent there
 	DrainReason    string      `json:"drainReason,omitempty"`
-	Left           *int64      `json:"left,omitempty"`    // of a drained node: connections and payments; missing: not known, or balancers may not have noticed yet
-	Ready          bool        `json:"ready"`             // false with an empty notReady: idle, or not known
-	NotReady       []string    `json:"notReady"`          // why customers should not be sent there
-	Serving        bool        `json:"serving"`           // it has answered a request; false: it has not, or that is not known
-	Standby        string      `json:"standby,omitempty"` // of a standby worker: idle, active or down
+	Left           *int64      `json:"left,omitempty"`     // of a drained node: connections and payments; missing: not known, or balancers may not have noticed yet
+	Ready          bool        `json:"ready"`              // false with an empty notReady: idle, or not known
+	NotReady       []string    `json:"notReady"`           // why customers should not be sent there
+	Serving        bool        `json:"serving"`            // it has answered a request; false: it has not, or that is not known
+	Standby        string      `json:"standby,omitempty"`  // of a standby worker: idle, active or down
+	Stopping       bool        `json:"stopping,omitempty"` // it is being stopped in order, or has been
 
 	Load *expansion.Pressure `json:"load,omitempty"` // missing: not known
 }
@@ -109,6 +110,32 @@ func Without(m *Members, node uint32) (serve, lead int) {
 		}
 	}
 	return serve, lead
+}
+
+// QuorumRisk says why the other coordinators may have no quorum if a node is stopped, or returns nil. A sole coordinator has no
+// others that it could wait for, so it is not at risk.
+func (m *Members) QuorumRisk(node uint32) *phrase.Phrase {
+	needed := false
+	others := 0
+	for _, n := range m.Nodes {
+		lags := n.Lag != nil && *n.Lag > LagWarnEntries
+		switch {
+		case !n.Voter, n.State == NodeDown:
+		case n.Node == node:
+			needed = m.Voters > 1
+		case n.State == NodeUp && !n.Stopping && !lags:
+			others++
+		}
+	}
+	switch {
+	case !needed:
+		return nil
+	case m.VotersUp < 0:
+		return phrase.New("effect.quorum-unknown", "n", node)
+	case others < m.Majority:
+		return phrase.New("effect.quorum-lost", "n", node, "others", others, "voters", m.Voters, "majority", m.Majority)
+	}
+	return nil
 }
 
 // Missing is a coordinator with a vote that does not answer while there is no leader.
