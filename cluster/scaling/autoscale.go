@@ -136,7 +136,7 @@ func (as *Autoscaler) Run(ctx context.Context) {
 func (as *Autoscaler) sample() expansion.Sample {
 	n := as.config.Node
 	status := n.Status()
-	s := expansion.Sample{At: time.Since(as.began), Now: n.Now(), Wish: WantedWorkers(n, as.workersMax()), Core: as.gate.coreState(&status, n.Refused)}
+	s := expansion.Sample{At: time.Since(as.began), Now: n.Now(), Wish: workerTargets(n, as.workersMax()), Core: as.gate.coreState(&status, n.Refused)}
 	s.Approval = n.NeedsApproval(as.config.Approval)
 	switch {
 	case !status.Line.Room.Closed:
@@ -166,14 +166,15 @@ func (as *Autoscaler) sample() expansion.Sample {
 // addFollowers adds the measurements of the followers. Nodes without customers do not count.
 func (as *Autoscaler) addFollowers(s *expansion.Sample) {
 	n := as.config.Node
-	m, reports := n.Membership(), as.config.Followers()
+	m := n.Membership()
+	reports := as.config.Followers()
 	for _, f := range n.Followers() {
 		a := reports[f.Node]
+		if f.Up && workerArrived(m.Node(f.Node), &a) {
+			s.Runner.Serving++
+		}
 		if !f.Up || !a.Ready || !a.Serving {
 			continue
-		}
-		if of := m.Node(f.Node); of != nil && of.Role == journal.RoleWorker {
-			s.Runner.Serving++
 		}
 		if a.Pressure == nil {
 			s.Silent++
@@ -181,6 +182,15 @@ func (as *Autoscaler) addFollowers(s *expansion.Sample) {
 		}
 		s.Nodes = append(s.Nodes, *a.Pressure)
 	}
+}
+
+// workerArrived reports whether a node is a worker that need not be waited for: it serves, or is drained and so never will.
+func workerArrived(node *journal.Node, r *Report) bool {
+	if node == nil || node.Role != journal.RoleWorker {
+		return false
+	}
+	serves := r.Ready && r.Serving
+	return serves || node.Draining > 0
 }
 
 // gateSampler remembers the counters of the gate from the last sample.

@@ -7,6 +7,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/gate"
+	"netbank/cluster/journal"
 	"netbank/cluster/scaling/expansion"
 )
 
@@ -63,4 +64,17 @@ func TestAutomaticExpansionLeavesTheWorkersOfAnAutoscalerAlone(t *testing.T) {
 	if got, want := fmt.Sprint(err), "scaling: the workers belong to the autoscaler evening; delete it"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
+}
+
+func TestAWorkerThatIsDrainedBeforeItsFirstCustomerIsNotWaitedFor(t *testing.T) {
+	f := func(node journal.Node, r Report, want bool) {
+		t.Helper()
+		if got := workerArrived(&node, &r); got != want {
+			t.Errorf("%+v with %+v has arrived: %t", node, r, got)
+		}
+	}
+	f(journal.Node{Role: journal.RoleWorker, Draining: 1}, Report{}, true)
+	f(journal.Node{Role: journal.RoleWorker}, Report{Ready: true, Serving: true}, true)
+	f(journal.Node{Role: journal.RoleWorker}, Report{Ready: true}, false)
+	f(journal.Node{Role: journal.RoleCoordinator, Draining: 1}, Report{}, false)
 }

@@ -11,11 +11,17 @@ import (
 // campaigns need if that is more, up to the most that the provider can run. After a restore they get no workers until
 // the bank is reconciled, because workers would open it to everybody.
 func WantedWorkers(n *cluster.Node, most int) journal.Wanted {
+	return workerTargets(n, most).Effective()
+}
+
+// workerTargets is WantedWorkers before the targets are raised to their floor.
+func workerTargets(n *cluster.Node, most int) journal.Wanted {
 	w := n.Wishes().Workers
-	if w.Floor = min(w.Floor, uint32(most)); w.Floor > 0 && n.Status().Counts.Restored != 0 {
+	w.Floor = min(w.Floor, uint32(most))
+	if w.Floor > 0 && n.Status().Counts.Restored != 0 {
 		w.Floor = 0
 	}
-	return w.Effective()
+	return w
 }
 
 func (as *Autoscaler) workersMax() int {

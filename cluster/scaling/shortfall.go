@@ -11,7 +11,7 @@ func shortfall(s *expansion.Sample, ready int) int {
 	if s.Runner.Name == "" {
 		return 0
 	}
-	target := int(s.Wish.Now.Value)
+	target := int(s.Wish.Effective().Now.Value)
 	if s.Wish.Now.Number == 0 { // no target was ever set, so the provider keeps its own
 		target = s.Runner.Wanted
 	}

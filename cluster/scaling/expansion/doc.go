@@ -18,11 +18,12 @@
 //   - After any change of the target, whoever made it, nothing changes for OutPause or InPause. A new leader also starts
 //     with this pause, because it does not know what its predecessor observed.
 //   - At most Step workers are added at a time, and one is removed at a time. No workers are added until those
-//     requested last are serving. Steps are needed because a queue of sign-ins hides how large the overload is.
+//     requested last are serving, or ten minutes have passed. A worker that is drained, or fails after it has served, delays nothing.
+//     Steps are needed because a queue of sign-ins hides how large the overload is.
 //   - The number stays between Min and Max, and never goes below an operator's target without an end.
 //   - While an operator's target with an end is in force, or a target waits for a second operator, nothing changes. When the
 //     former ends in the middle of a load peak, the workers that are still needed are kept, unless targets need a second
-//     operator.
+//     operator. So are those of a plan or a campaign.
 //   - Only its own targets are taken back. They end by themselves after Lease, and are renewed while they are needed. So
 //     if automatic expansion is turned off or fails, it leaves nothing behind for ever.
 //   - If targets need a second operator, its target for more workers is a proposal that one operator must approve

@@ -23,6 +23,8 @@ const (
 	LookEvery = 500 * time.Millisecond
 	// GapMax is the longest time between two calls of Look after which earlier observations remain valid.
 	GapMax = 5 * time.Second
+	// arrivalMax is how long workers that were requested or told to leave can hold up the next change. It allows for a machine's start.
+	arrivalMax = 10 * time.Minute
 	// coreSmoothing is the time constant for how often the core was found full. The gate's own experiments with fewer
 	// seats last up to two seconds.
 	coreSmoothing = 3 * time.Second
@@ -62,7 +64,7 @@ type Runner struct {
 	Wanted  int
 	Running int // -1 if unknown
 	Leaving int
-	Serving int  // workers that are ready and have answered a customer
+	Serving int  // workers that are ready and have answered a customer, or that run and are drained
 	Most    *int // the most that it can run; nil if unknown
 }
 
@@ -74,7 +76,7 @@ type Sample struct {
 	Silent   int            // nodes that serve customers but have not reported their pressure
 	Core     Core
 	Line     Line
-	Wish     journal.Wanted // for the number of workers
+	Wish     journal.Wanted // for the number of workers, not yet raised to its Floor
 	Runner   Runner
 	Approval bool // every target needs a second operator
 }
@@ -158,6 +160,7 @@ type Expansion struct {
 	short   since   // a part of the front end is the bottleneck
 	idle    since   // every part is idle
 	refused *phrase.Phrase
+	coming  arrivals
 }
 
 // New returns an Expansion for a new leadership.
@@ -175,10 +178,12 @@ func (e *Expansion) Look(s *Sample) Finding {
 	f := e.find(s)
 	e.short.see(f.Limit.Helps(), s.At)
 	e.idle.see(e.isIdle(&f), s.At)
-	if f.DoingPhrase = phrase.New("auto.off"); e.c.On() {
+	f.DoingPhrase = phrase.New("auto.off")
+	if e.c.On() {
 		f.DoingPhrase = e.decide(s, &f)
 	}
-	f.Text, f.Doing = f.Phrase.Text, f.DoingPhrase.Text
+	f.Text = f.Phrase.Text
+	f.Doing = f.DoingPhrase.Text
 	return f
 }
 
@@ -268,28 +273,45 @@ func (e *Expansion) isIdle(f *Finding) bool {
 
 // decide determines the change to make, if any, and describes what automatic expansion does.
 func (e *Expansion) decide(s *Sample, f *Finding) *phrase.Phrase {
-	r, now := &s.Runner, &s.Wish.Now
-	value, base := int(now.Value), int(s.Wish.Base)
+	r := &s.Runner
+	now := &s.Wish.Now
+	target := int(now.Value)
+	base := int(s.Wish.Base)
 	if now.Number == 0 {
-		value, base = r.Wanted, r.Wanted
+		target = r.Wanted
+		base = r.Wanted
+	}
+	value := target
+	if now.Number > 0 {
+		value = max(target, int(s.Wish.Floor))
 	}
 	own := now.Number > 0 && now.Operator == Operator
-	least, most := e.c.Min, e.c.Max
+	least := e.c.Min
+	most := e.c.Max
 	if r.Most != nil {
-		least, most = min(least, *r.Most), min(most, *r.Most)
+		least = min(least, *r.Most)
+		most = min(most, *r.Most)
 	}
-	floor, kept := max(base, least), min(value, most)
-	needed := kept > floor && !e.idle.is && f.Limit != LimitUnknown
+	kept := min(value, most)
+	if s.Approval {
+		kept = min(target, most) // nobody has approved that a plan's workers outlast it
+	}
+	needed := kept > max(base, least) && !e.idle.is && f.Limit != LimitUnknown
 	ends := func(within time.Duration) bool {
 		return now.Until > 0 && now.Until-s.Now < journal.Millis(within.Milliseconds())
 	}
 	// Otherwise all of them would go at once in the middle of a load peak, also those that automatic expansion had added before.
 	takeOver := !own && needed && !s.Approval && ends(TakeOver)
-	f.Moving = r.Wanted != value || r.Running >= 0 && r.Running != r.Wanted || r.Leaving > 0 || r.Running > r.Serving
+	// A plan or a campaign can be ended at any moment, so the workers that it holds get a target as soon as they are needed.
+	adopt := needed && kept > target
+	renew := own && needed && ends(Lease/2)
+	urgent := takeOver || f.Limit.Helps()
+	mayDropRequest := urgent && !s.Approval
+	f.Moving = e.coming.observe(s, value)
 	switch {
 	case !r.Known:
 		return phrase.New("auto.waits-for-provider")
-	case s.Wish.Pending.Number > 0 && (s.Approval || !takeOver && !f.Limit.Helps()): // any change drops the request
+	case s.Wish.Pending.Number > 0 && !mayDropRequest: // any change drops the request
 		return phrase.New("auto.waits-for-approval")
 	case now.Until > 0 && !own && !takeOver:
 		return phrase.New("auto.paused-until", "time", now.Until.Time())
@@ -304,10 +326,15 @@ func (e *Expansion) decide(s *Sample, f *Finding) *phrase.Phrase {
 	}
 	lease := s.Now + journal.Millis(Lease.Milliseconds())
 	paused := s.At-e.changed < e.c.OutPause
-	if value < least && (now.Number == 0 || own && now.Until == 0) && !paused && !f.Moving {
+	ownMinimum := own && now.Until == 0
+	minimumApplies := now.Number == 0 || ownMinimum
+	if value < least && minimumApplies && !paused && !f.Moving {
 		return move(min(value+e.c.Step, least), 0, fmt.Sprintf("the minimum is %d workers", e.c.Min))
 	}
-	if takeOver || own && needed && ends(Lease/2) {
+	if takeOver || adopt || renew {
+		if int(s.Wish.Floor) == value {
+			value = kept // no worker goes while the floor holds
+		}
 		return move(kept, lease, "kept: "+f.reason())
 	}
 	switch {
@@ -323,7 +350,7 @@ func (e *Expansion) decide(s *Sample, f *Finding) *phrase.Phrase {
 			return phrase.New("auto.watches-limit", "duration", e.c.OutAfter)
 		}
 		return move(min(value+e.c.Step, most), lease, lasting(f.reason(), s.At-e.short.at))
-	case value <= floor:
+	case value <= max(base, least, int(s.Wish.Floor)):
 		return phrase.New("auto.watches")
 	case !e.idle.is:
 		return phrase.New("auto.keeps")

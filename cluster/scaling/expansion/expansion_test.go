@@ -30,6 +30,9 @@ func TestItMovesWithinItsBoundsAfterItsPausesAndNeverForASlowCore(t *testing.T) 
 		var changed, began, free, busy time.Duration // the lever changed; the core was last free; a part was last short
 		began, free, busy = -time.Nanosecond, -time.Hour, -time.Hour
 		var fence uint64
+		var added *Move // the last addition, while no worker has come or gone since
+		var addedAt time.Duration
+		var serving int
 		for range number(1, 40, "spells") {
 			drawSpell(t, w, &began)
 			for range number(1, 200, "looks") {
@@ -57,6 +60,18 @@ func TestItMovesWithinItsBoundsAfterItsPausesAndNeverForASlowCore(t *testing.T) 
 				// A target that ended in this step also counts as a change.
 				if w.s.Wish.Fence != fence {
 					changed, fence = w.s.At, w.s.Wish.Fence
+				}
+				if w.s.Runner.Serving != serving {
+					serving = w.s.Runner.Serving
+					added = nil
+				}
+				if m := f.Move; m != nil && m.To > m.From && !m.Approval {
+					awaited := added != nil && added.Fence+1 == m.Fence && w.s.At-addedAt < arrivalMax
+					if awaited && serving < m.From {
+						t.Fatalf("out while workers are on their way: %+v, %+v", m, w.s.Runner)
+					}
+					added = m
+					addedAt = w.s.At
 				}
 				if m := f.Move; m != nil {
 					hold(t, w, m, before, changed, began)
@@ -141,8 +156,6 @@ func hold(t *rapid.T, w *world, m *Move, before journal.Wanted, changed, began t
 		t.Fatalf("approval %v of %+v", w.s.Approval, m)
 	case m.Until == 0 && m.To != base && m.To > c.Min:
 		t.Fatalf("%+v has no end, with base %d", m, base)
-	case out && w.s.Runner.Running < w.s.Runner.Wanted:
-		t.Fatalf("out while workers are on their way: %+v, %+v", m, w.s.Runner)
 	}
 	if n := utf8.RuneCountInString(m.Reason); n == 0 || n > journal.DefaultLimits().ReasonRunes {
 		t.Fatalf("a reason of %d characters: %q", n, m.Reason)

@@ -34,6 +34,7 @@ type world struct {
 	s      Sample
 	stuck  int // number of workers that run, whatever the provider is told; -1: as told
 	cold   int // number of workers that serve, however many run; -1: all
+	floor  int // number of workers that a plan or a campaign needs
 	count  byte
 	events []string
 }
@@ -89,8 +90,10 @@ func (w *world) look() Finding {
 		w.commit(&command.LapseWishes{})
 	}
 	wish := w.m.Wishes().Workers
+	wish.Floor = uint32(w.floor)
 	if r := &w.s.Runner; wish.Now.Number > 0 {
-		r.Wanted, r.Running, r.Serving = int(wish.Now.Value), int(wish.Now.Value), int(wish.Now.Value)
+		r.Wanted = int(wish.Effective().Now.Value)
+		r.Running = r.Wanted
 		if w.stuck >= 0 {
 			r.Running = w.stuck
 		}
@@ -170,6 +173,8 @@ func TestScenarios(t *testing.T) {
 //	core free|full|stalled|unreachable
 //	line open|sign-ins|core|messages
 //	provider ok|stuck N|cold N|failed    it runs what it is told, or so many; so many serve; it fails
+//	plan 3                    a plan or a campaign needs so many workers; 0: it ends
+//	workers                   how many run
 //	approval                  targets need a second operator from here on
 //	ann 5 [2h]                an operator targets for so many
 //	ann 5 2h asks             the same, if a second operator agrees
@@ -237,6 +242,10 @@ func (w *world) do(words []string) {
 		case "failed":
 			w.s.Runner.Problem = "it does not answer"
 		}
+	case "plan":
+		w.floor = number(arg(1))
+	case "workers":
+		w.events = append(w.events, fmt.Sprintf("%v: %d workers run", w.s.At, w.s.Runner.Running))
 	case "approval":
 		w.s.Approval = true
 	case "ann":
