@@ -90,9 +90,18 @@ func New(s *journal.Schedule, now journal.Millis, load Load) Report {
 	r := Report{At: now, Grants: grantsAt(s, now), Load: load}
 	for i := range s.Activations {
 		a := &s.Activations[i]
-		r.Scheduled = append(r.Scheduled, Plan{Name: a.Plan.Name, Advice: a.Plan.Advice, Outage: a.Plan.Outage(), Start: a.Start, End: a.End})
+		next := Plan{Name: a.Plan.Name, Advice: a.Plan.Advice, Outage: a.Plan.Outage(), Start: a.Start, End: a.End}
+		if last := len(r.Scheduled) - 1; last >= 0 && next.prolongs(&r.Scheduled[last]) {
+			r.Scheduled[last].End = next.End // customers and partners are told when the bank is really back
+			continue
+		}
+		r.Scheduled = append(r.Scheduled, next)
 	}
 	return r.AsOf(now, true)
+}
+
+func (p *Plan) prolongs(earlier *Plan) bool {
+	return p.Start == earlier.End && p.Name == earlier.Name && p.Advice == earlier.Advice && p.Outage == earlier.Outage
 }
 
 // AsOf returns the report at a later time: with its age, and with the plan that is active by then. led says that the node has

@@ -91,3 +91,19 @@ func TestTheLargestReportFitsIntoAStatusReport(t *testing.T) {
 		t.Errorf("%d bytes, %v", len(text), err)
 	}
 }
+
+func TestAProlongedOutageIsReportedAsOne(t *testing.T) {
+	closed := journal.Plan{Name: "maintenance"}
+	closed.Closed[1] = true
+	closed.Closed[2] = true
+	f := func(next journal.Activation, wantEnd journal.Millis) {
+		t.Helper()
+		r := New(&journal.Schedule{Activations: []journal.Activation{{Plan: closed, Start: 500, End: 2000}, next}}, 1000, Load{})
+		if got := r.Outage().End; got != wantEnd {
+			t.Errorf("before %+v the outage ends at %d, want %d", next, got, wantEnd)
+		}
+	}
+	f(journal.Activation{Plan: closed, Start: 2000, End: 6000}, 6000)
+	f(journal.Activation{Plan: closed, Start: 3000, End: 6000}, 2000)
+	f(journal.Activation{Plan: journal.Plan{Name: "maintenance"}, Start: 2000, End: 6000}, 2000)
+}

@@ -59,3 +59,27 @@ func TestReadPlanFile_TakesEveryForm(t *testing.T) {
 		t.Errorf("two rows give %v", err)
 	}
 }
+
+func TestReadPlanFile_RefusesAnUnknownColumn(t *testing.T) {
+	f := func(text, want string) {
+		t.Helper()
+		if _, err := ReadPlanFile(strings.NewReader(text)); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q gives %v, want %s", text, err, want)
+		}
+	}
+	f("name,lineWaitMaxMinutes\ncalm,5\n", `line 2: the column "lineWaitMaxMinutes" is none of name, description, `)
+	f("Seats;Name;Workers\r\n64;calm;4\r\n", `the column "Seats" is none of`)
+	f("name\t关闭\ncalm\tinquiry\n", `the column "关闭" is none of`)
+	f(`[{"name":"calm","seats":64}]`, "seats")
+}
+
+func TestReadPlanFile_PassesOverWhatSetsNothing(t *testing.T) {
+	for _, text := range []string{
+		"name,lineWaitMaxSeconds,remark,\ncalm,300,,\n",
+		",name,Line Wait Max Seconds\n0,calm,300\n", // a data frame numbers its rows
+	} {
+		if p, err := ReadPlanFile(strings.NewReader(text)); err != nil || p.Name != "calm" || p.LineWaitMaxSeconds != 300 {
+			t.Errorf("%q gives %+v, %v", text, p, err)
+		}
+	}
+}

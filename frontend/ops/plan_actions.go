@@ -1,9 +1,12 @@
 package ops
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strconv"
+
+	"google.golang.org/protobuf/proto"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
@@ -103,20 +106,72 @@ func (p *port) deletePlan(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// activationPeriod returns when a requested activation starts and ends.
-func activationPeriod(in *ActivateRequest, now journal.Millis) (start, end journal.Millis, err error) {
+// activationPeriod returns when a requested activation of a plan starts and ends. If it would begin while the same plan is in force,
+// it prolongs that: it starts where the plan would end. It does the same after any plan whose printed end is typed as the start.
+func activationPeriod(in *ActivateRequest, plan *journal.Plan, s *journal.Schedule, now journal.Millis) (start, end journal.Millis, err error) {
 	const secondsMax, slack = int64(journal.PlanForMax / 1000), 60_000
-	if start = now; in.Start != nil {
+	if in.ForSeconds < 1 || in.ForSeconds > secondsMax {
+		return 0, 0, api.Invalid("problem.plan-duration", "n", in.ForSeconds, "max", secondsMax)
+	}
+	start = now
+	if in.Start != nil {
 		start = journal.MillisOf(*in.Start)
 	}
-	switch {
-	case in.ForSeconds < 1 || in.ForSeconds > secondsMax:
-		return 0, 0, api.Invalid("problem.plan-duration", "n", in.ForSeconds, "max", secondsMax)
-	case start < now-slack || start > now+journal.AheadMax:
-		return 0, 0, api.Invalid("problem.plan-start", "time", *in.Start)
+	free := start // from when no earlier activation is in the way
+	prolongs := false
+	for i := range s.Activations {
+		a := &s.Activations[i]
+		switch {
+		case start < asPrinted(a.Start), start >= a.End:
+		case proto.Equal(a.Plan.Message(), plan.Message()): // a changed plan is expected to take effect from its start
+			prolongs = true
+			free = prolongedEnd(s, a)
+		case start >= asPrinted(a.End):
+			free = a.End
+		}
 	}
-	start = max(start, now)
-	return start, start + journal.Millis(in.ForSeconds*1000), nil
+	past := start < now-slack && !prolongs
+	if past || free > now+journal.AheadMax {
+		return 0, 0, api.Invalid("problem.plan-start", "time", timeOf(start))
+	}
+	if !prolongs {
+		start = max(start, now)
+	}
+	end = start + journal.Millis(in.ForSeconds*1000)
+	addsTime := free < end
+	if prolongs {
+		addsTime = end-free >= min(prolongationMin, (end-start)/10)
+	}
+	if addsTime { // otherwise it is refused as an overlap
+		start = max(start, free)
+	}
+	return max(start, now), end, nil
+}
+
+// A prolongation adds at least prolongationMin, or a tenth of the time that was asked for. Less is taken for a repeated command.
+const prolongationMin journal.Millis = 60_000
+
+// asPrinted drops the milliseconds, which operators do not see.
+func asPrinted(at journal.Millis) journal.Millis { return at - at%1000 }
+
+// prolongations returns the activations among all that continue the plan of a without a gap, in order.
+func prolongations(all []journal.Activation, a *journal.Activation) (later []journal.Activation) {
+	end := a.End
+	for _, next := range all {
+		if next.Start == end && next.Plan.Name == a.Plan.Name {
+			later = append(later, next)
+			end = next.End
+		}
+	}
+	return later
+}
+
+// prolongedEnd returns when the plan of an activation ends.
+func prolongedEnd(s *journal.Schedule, a *journal.Activation) journal.Millis {
+	if later := prolongations(s.Activations, a); len(later) > 0 {
+		return later[len(later)-1].End
+	}
+	return a.End
 }
 
 func (p *port) activatePlan(w http.ResponseWriter, r *http.Request) {
@@ -128,7 +183,7 @@ func (p *port) activatePlan(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	start, end, err := activationPeriod(&in, p.Bank.Now())
+	start, end, err := activationPeriod(&in, &plan, p.Plans.Schedule(), p.Bank.Now())
 	if err != nil {
 		failWith(w, err)
 		return
@@ -146,16 +201,28 @@ func (p *port) activatePlan(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p *port) previewActivation(plan *journal.Plan, put *command.ActivatePlan) (sentences, error) {
-	s, start, end := p.Plans.Schedule(), journal.Millis(put.StartMs), journal.Millis(put.EndMs)
+	s := p.Plans.Schedule()
+	start := journal.Millis(put.StartMs)
+	end := journal.Millis(put.EndMs)
 	switch other := s.Overlapping(start, end); {
 	case put.Fence != s.Fence:
 		return nil, errPlansChanged
 	case other != nil:
-		return nil, api.Refuse("problem.plan-overlaps", "plan", other.Plan.Name, "start", timeOf(other.Start), "end", timeOf(other.End), "number", other.Number)
+		problem := "problem.plan-overlaps"
+		if other.Start > p.Bank.Now() { // to follow it is no remedy, because the time until its end would stay open
+			problem = "problem.plan-runs-into"
+		}
+		return nil, api.Refuse(problem, "plan", other.Plan.Name, "start", timeOf(other.Start), "end", timeOf(prolongedEnd(s, other)), "number", other.Number)
 	case len(s.Activations) >= journal.ActivationsMax:
 		return nil, errScheduleFull
 	}
 	effect := append(p.effectOf(plan), activeText(plan, start, end))
+	if before := s.Overlapping(start-1, start); before != nil {
+		effect = append(effect, phrase.New("effect.plan-follows", "plan", before.Plan.Name))
+		if put.Approval {
+			effect = append(effect, phrase.Warning(phrase.New("effect.plan-gap", "time", timeOf(start))))
+		}
+	}
 	for i := range s.Campaigns {
 		if c := &s.Campaigns[i]; plan.Outage() && c.Start() < end && start < c.End {
 			effect = append(effect, phrase.Warning(phrase.New("effect.plan-campaign",
@@ -218,15 +285,30 @@ func (p *port) deactivatePlan(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
+	s := p.Plans.Schedule()
 	effect := sentences{phrase.New("effect.plan-called-off", "plan", a.Plan.Name, "time", timeOf(a.Start))}
-	if active := p.Plans.Schedule().Active(); active != nil && active.Number == a.Number {
-		before, after := p.settingsUnder(active), p.settingsUnder(nil)
+	if active := s.Active(); active != nil && active.Number == a.Number {
+		before := p.settingsUnder(active)
+		after := p.settingsUnder(nil)
 		effect = append(sentences{phrase.New("effect.plan-ends", "plan", a.Plan.Name)}, differences(&before, &after)...)
+	}
+	ended := []uint64{a.Number}
+	for _, later := range prolongations(append(slices.Clone(s.Activations), s.Pending), &a) { // or the plan would come back by itself
+		ended = append(ended, later.Number)
+		effect = append(effect, phrase.New("effect.plan-prolongation-off", "time", timeOf(later.End)))
 	}
 	p.perform(w, r, action{
 		name: journal.VerbPlanEnd, reason: reason, attributes: []any{"plan", a.Plan.Name, "number", a.Number}, selfAudited: true, concurrent: true,
-		preview:  says(effect...),
-		command:  &journal.Command{Body: &command.Command_DeactivatePlan{DeactivatePlan: &command.DeactivatePlan{Number: a.Number, Reason: reason, Operator: caller(r)}}},
-		refusals: refusals{journal.NotFound: errNoActivation},
+		preview: says(effect...),
+		do: func(context.Context, *Change) error {
+			for _, number := range slices.Backward(ended) { // so that a repeat after a failure finds the rest
+				end := &command.DeactivatePlan{Number: number, Reason: reason, Operator: caller(r)}
+				cmd := &journal.Command{Body: &command.Command_DeactivatePlan{DeactivatePlan: end}}
+				if _, err := p.submit(cmd, refusals{journal.NotFound: errNoActivation}); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
 	})
 }

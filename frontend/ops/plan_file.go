@@ -158,10 +158,12 @@ func ReadPlanFile(r io.Reader) (p Plan, err error) {
 	if err != nil && !errors.Is(err, record.ErrWorkbook) {
 		return p, err
 	}
-	if err == nil && (yamlName.Match(text) || !notYAML.Match(text)) {
+	mayBeYAML := yamlName.Match(text) || !notYAML.Match(text)
+	if err == nil && mayBeYAML {
 		return ReadPlan(text)
 	}
-	records, err := record.OpenRecords(bytes.NewReader(raw), record.LayoutOf[Plan](record.Rules{Required: []string{"name"}}), record.Options{})
+	layout := record.LayoutOf[Plan](record.Rules{Required: []string{"name"}, OnlyKnown: true})
+	records, err := record.OpenRecords(bytes.NewReader(raw), layout, record.Options{})
 	if err != nil {
 		return p, err
 	}

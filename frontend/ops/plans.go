@@ -161,7 +161,7 @@ func (p *port) planAdvice() (all sentences) {
 	}
 	s := p.Plans.Schedule()
 	if a := s.Active(); a != nil {
-		all = append(all, phrase.New("advice.plan-active", "plan", a.Plan.Name, "time", timeOf(a.End)))
+		all = append(all, phrase.New("advice.plan-active", "plan", a.Plan.Name, "time", timeOf(prolongedEnd(s, a))))
 	}
 	if a := &s.Pending; a.Number > 0 {
 		all = append(all, phrase.New("advice.plan-waits", "plan", a.Plan.Name, "command", approveCommand(p.requestNumbers()[journal.VerbPlan])))

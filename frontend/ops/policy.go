@@ -54,7 +54,11 @@ func (p *port) setPolicy(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	before := p.Levers.Policy()
-	if most := p.Levers.SeatsMax(); in.Seats < 0 || in.Seats > most || in.Seats == 0 && !before.AutoCeiling {
+	most := p.Levers.SeatsMax()
+	keepsSeats := in.Seats == before.Seats // the client sends back the seats in force, which may have been set under higher settings
+	derivesSeats := in.Seats == 0 && before.AutoCeiling
+	seatsFit := in.Seats >= 1 && in.Seats <= most
+	if !keepsSeats && !derivesSeats && !seatsFit {
 		failWith(w, api.Invalid("problem.seats", "n", in.Seats, "max", most))
 		return
 	}
@@ -68,6 +72,10 @@ func (p *port) setPolicy(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		failWith(w, err)
 		return
+	}
+	if keepsSeats {
+		// Seats that come from the nodes' settings must go on following them. Without a journal to look at, the number is stored.
+		_ = p.view(func(m *journal.Machine) { put.Seats = m.Policy().Seats })
 	}
 	now := p.policyNow()
 	changes := policyDifferences(&now, &in)

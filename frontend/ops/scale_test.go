@@ -63,7 +63,7 @@ func (d *fakeSettings) Policy() cluster.Policy {
 	if set.Version == 0 {
 		return p
 	}
-	p.Seats = int(set.Seats)
+	p.Seats = cmp.Or(int(set.Seats), p.Seats)
 	for class := range p.Shares {
 		p.Shares[class], p.Closed[class] = float64(set.Shares[class])/journal.ShareWhole, set.Closed[class]
 	}

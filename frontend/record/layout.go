@@ -26,15 +26,18 @@ type Rules struct {
 	// Consents says that each record permits something, which the rest of the file may restrict. Unknown columns and JSON
 	// fields are then judged by their names and all their values, and a rejected record still contradicts others.
 	Consents bool
+	// OnlyKnown says that every column with a name and a value must be a field.
+	OnlyKnown bool
 }
 
 // Layout maps the columns of a table to the JSON fields of a record. A list of texts is one column. A list of objects has a
 // column for each of their fields, and each row adds one object.
 type Layout struct {
-	fields   []field // the required ones first
-	required int
-	consents bool
-	usual    []string // the columns in the order of the record's fields
+	fields    []field // the required ones first
+	required  int
+	consents  bool
+	onlyKnown bool
+	usual     []string // the columns in the order of the record's fields
 }
 
 type field struct {
@@ -49,7 +52,7 @@ type field struct {
 
 // LayoutOf derives the layout from the JSON fields of a struct.
 func LayoutOf[T any](rules Rules) *Layout {
-	l := &Layout{consents: rules.Consents}
+	l := &Layout{consents: rules.Consents, onlyKnown: rules.OnlyKnown}
 	l.add(reflect.TypeFor[T](), "", &rules)
 	return l
 }

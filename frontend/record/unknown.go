@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// ErrUnknownColumn ends the error about a column that is no field, but may be meant as one, or may restrict a consent. Its
-// values would be lost.
+// ErrUnknownColumn ends the error about a column that is no field, but may be meant as one, may restrict a consent, or breaks
+// Rules.OnlyKnown. Its values would be lost.
 var ErrUnknownColumn = errors.New("rename or delete it")
 
 // anyOf matches any of the patterns, in any letter case.
@@ -98,6 +98,8 @@ func (l *Layout) judgeName(name string, i int) string {
 		return "has a value, but no name"
 	case meant != "":
 		return "is not known, and may be meant as " + meant
+	case l.onlyKnown && name != "":
+		return "is none of " + strings.Join(l.usual, ", ")
 	case l.consents && restrictingName.MatchString(wordsOf(name)):
 		return "is not known, and by its name may restrict a consent"
 	}

@@ -21,7 +21,7 @@ type planCommand struct {
 	Preview    planPreview    `cmd:"" help:"Show what a plan would change."`
 	Activate   planActivate   `cmd:"" help:"Put a plan in force, at once or at a given time."`
 	Approve    planApprove    `cmd:"" hidden:"" help:"Approve another operator's activation."`
-	Deactivate planDeactivate `cmd:"" help:"End the active plan, or call off a scheduled one."`
+	Deactivate planDeactivate `cmd:"" help:"End the active plan, or call off a scheduled one, with its prolongations."`
 }
 
 // Help is what `netbank plan --help` says first.
@@ -36,7 +36,8 @@ func (*planCommand) Help() string {
   netbank plan put night.yaml --reason "agreed with the platform"
 
 A contingency plan is a named set of changes that is agreed beforehand: shares, weights, closed classes, level, workers, and the advice to partners. One
-is active at a time, for at most 24 hours. When it ends, the policy and the targets apply again as they are by then.`
+is active at a time, for at most 24 hours. When it ends, the policy and the targets apply again as they are by then. To prolong the active
+plan without a gap, activate it again.`
 }
 
 func (o *operator) fetchPlans() (all ops.Plans, text []byte, err error) {
@@ -206,6 +207,9 @@ func (c *planDeactivate) Run(t *terminal) error {
 		}
 		return c.Which != a.Plan.Name && c.Which != fmt.Sprint(a.Number)
 	})
+	for len(found) > 1 && found[len(found)-1].Start.Equal(found[len(found)-2].End) {
+		found = found[:len(found)-1] // a prolongation ends with what it prolongs
+	}
 	switch {
 	case len(found) == 0 && c.Which == "":
 		return errors.New("no plan is active; to call off a scheduled one, give its number from `netbank plan list`")
