@@ -143,7 +143,7 @@ var catalogue = map[Cause]entry{
 		translated{"payments fail at the core", "付款在核心系统失败"},
 		translated{"{count} of {total} payments in the last {seconds} s failed for a technical reason.", "最近 {seconds} 秒内，{total} 笔付款中有 {count} 笔因技术原因失败。"},
 		translated{"Ask the core's operators. Failed payments are not charged, and customers can pay again.", "请联系核心系统运维人员。失败的付款不会扣款，客户可以重新付款。"},
-		translated{"More nodes, a higher level, or restarting netbank.", "增加节点、提高档位或重启 netbank。"},
+		translated{"More nodes, or a higher level. A restart helps only if the core wants a new sign-on.", "增加节点或提高档位。只有核心系统要求重新签到时，重启才有效。"},
 	},
 	InDoubt: {
 		translated{"payments stay in doubt", "付款结果未明"},
@@ -164,7 +164,7 @@ var catalogue = map[Cause]entry{
 			"Ask the core's operators what has changed, such as a risk rule, a key or a limit. Declined payments are not charged.",
 			"请向核心系统运维人员确认有何变更，如风控规则、密钥或限额。被拒付的付款不会扣款。",
 		},
-		notMoreNodes,
+		translated{"More nodes. A restart helps only if the core wants a new sign-on.", "增加节点。只有核心系统要求重新签到时，重启才有效。"},
 	},
 	CoreSlow: {
 		translated{"the core is slow", "核心系统响应缓慢"},

@@ -121,6 +121,9 @@ func (l *Link) connect() (*conn, error) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.cfg.Timeouts.Connect)
 	defer cancel()
 	k, err := l.dialAndSignOn(ctx)
+	if err == nil {
+		k.sendFirstEcho()
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil && strings.Contains(err.Error(), "remote error: tls:") {

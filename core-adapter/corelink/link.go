@@ -77,6 +77,7 @@ type Link struct {
 	turned  chan struct{} // capacity 1; see Turned
 	trouble string        // see Trouble
 
+	firstEchoSent  bool
 	lastEcho       echoVerdict
 	approvesEchoes bool // the core has approved one at some time
 

@@ -31,6 +31,8 @@ type scripted struct {
 	peers chan *peer
 	log   bytes.Buffer
 
+	firstEcho bool // the link sends its echo after the first sign-on, which most scripts do without
+
 	mu      sync.Mutex
 	refuse  error                  // error for each attempt to dial
 	signOn  string                 // response code for sign-ons; "" means no answer
@@ -143,10 +145,15 @@ func (s *scripted) open(change func(*Config)) *Link {
 	if change != nil {
 		change(&cfg)
 	}
+	s.mu.Lock() // dial waits for it
+	defer s.mu.Unlock()
 	l, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
+	l.mu.Lock()
+	l.firstEchoSent = !s.firstEcho
+	l.mu.Unlock()
 	t.Cleanup(func() { l.Close() })
 	return l
 }

@@ -39,6 +39,22 @@ const (
 	echoRefused
 )
 
+// sendFirstEcho asks whether the core approves echoes while the session is certain to be new, so that a later refusal shows its
+// end. The link does so only once, because a core that hangs up on echoes would otherwise keep no connection.
+func (k *conn) sendFirstEcho() {
+	l := k.link
+	if !l.codec.Has(dialect.SignOn) || !l.codec.Has(dialect.Echo) || l.cfg.recorded {
+		return
+	}
+	l.mu.Lock()
+	sent := l.firstEchoSent
+	l.firstEchoSent = true
+	l.mu.Unlock()
+	if !sent {
+		_, _ = k.sendEcho() // if it cannot be built, neither can the next, whose error ends the connection
+	}
+}
+
 // watchSession concludes from an answer whether the core still knows the session. The caller holds Link.mu.
 func (k *conn) watchSession(op dialect.Operation, a *coreadapter.Answer) {
 	l := k.link

@@ -348,3 +348,119 @@ func TestAnAdviceMayComeBeforeTheAnswerToTheSignOn(t *testing.T) {
 		s.peer().pays(l, 1, "00")
 	})
 }
+
+// withCoreRequests changes what the dialect says about the requests of the core.
+func withCoreRequests(t *testing.T, settings string) func(*Config) {
+	d, err := dialect.Parse("test", []byte("core-requests: {"+settings+"}"))
+	must(t, err)
+	return func(c *Config) { c.Dialect = d }
+}
+
+func TestTheDialectNamesTheCodesOfASignOff(t *testing.T) {
+	f := func(settings, code, wantResponse string, wantSignOn bool) {
+		t.Helper()
+		bubble(t, func(t *testing.T) {
+			l, s := open(t, withCoreRequests(t, settings))
+			p := s.peer()
+			p.write(networkRequest(t, code))
+			wantFields(t, p.read(), iso8583.NetworkAnswer, map[int]string{7: "1111000009", 11: "000009", 39: wantResponse, 70: code})
+			if wantSignOn {
+				p.answerNetwork(iso8583.NetworkSignOn, "00")
+			}
+			p.pays(l, 1, "00")
+		})
+	}
+	f(`accept: ["071", "072"], sign-off: "072"`, "072", "00", true)
+	f(`sign-off: ["062", "082"]`, "082", "00", true)
+	f(`sign-off: 72`, "072", "00", true)
+	f(`accept: ["071"], sign-off: "072"`, "071", "00", false)
+	f(`sign-off: "072"`, "002", "30", false)
+	f(`accept: ["002"], sign-off: []`, "002", "00", false)
+	f(`accept: ["301"]`, "002", "00", true)
+}
+
+func TestARepeatOfTheCoresRequestIsAnsweredLikeTheFirst(t *testing.T) {
+	f := func(change func(*Config), code, wantResponse string) {
+		t.Helper()
+		bubble(t, func(t *testing.T) {
+			l, s := open(t, change)
+			p := s.peer()
+			p.write(retyped(networkRequest(t, code), "0801"))
+			wantFields(t, p.read(), iso8583.NetworkAnswer, map[int]string{7: "1111000009", 11: "000009", 39: wantResponse, 70: code})
+			if code == networkSignOff {
+				p.answerNetwork(iso8583.NetworkSignOn, "00")
+			}
+			p.write(retyped(networkRequest(t, code), "0821")) // the dialect lacks 0820
+			p.pays(l, 1, "00")
+		})
+	}
+	for _, change := range []func(*Config){nil, withCoreRequests(t, `types: ["0800"]`)} {
+		f(change, iso8583.NetworkEcho, "00")
+		f(change, networkSignOff, "00")
+		f(change, "161", "30")
+	}
+}
+
+func TestASessionThatIsForgottenSoonAfterTheFirstSignOnIsRenewed(t *testing.T) {
+	f := func(noticedBy func(l *Link, p *peer)) {
+		t.Helper()
+		bubble(t, func(t *testing.T) {
+			s := newScripted(t)
+			s.firstEcho = true
+			l := s.open(nil)
+			p := s.peer()
+			began := time.Now()
+			p.answerNetwork(iso8583.NetworkEcho, "00")
+			if waited := time.Since(began); waited > 0 {
+				t.Fatalf("the first echo came after %v", waited)
+			}
+			noticedBy(l, p)
+			p.answerNetwork(iso8583.NetworkEcho, "91")
+			p.answerNetwork(iso8583.NetworkSignOn, "00")
+			p.answerNetwork(iso8583.NetworkEcho, "00")
+			p.pays(l, 2, "00")
+		})
+	}
+	f(func(l *Link, p *peer) { p.pays(l, 1, "05") })
+	f(func(l *Link, p *peer) { p.pays(l, 1, "91") })
+	f(func(*Link, *peer) {}) // by silence
+}
+
+func TestTheFirstEchoCostsACoreWithoutEchoesNoPayment(t *testing.T) {
+	f := func(react func(s *scripted, p *peer) *peer) {
+		t.Helper()
+		bubble(t, func(t *testing.T) {
+			s := newScripted(t)
+			s.firstEcho = true
+			l := s.open(nil)
+			p := react(s, s.peer())
+			p.pays(l, 1, "00")
+			time.Sleep(2 * l.cfg.Timeouts.EchoAnswer)
+			p.pays(l, 2, "00")
+		})
+	}
+	f(func(_ *scripted, p *peer) *peer {
+		p.read()
+		return p
+	})
+	f(func(_ *scripted, p *peer) *peer {
+		p.answerNetwork(iso8583.NetworkEcho, "30")
+		return p
+	})
+	f(func(s *scripted, p *peer) *peer { // it hangs up, and gets no echo on the next connection
+		p.read()
+		p.nc.Close()
+		return s.peer()
+	})
+}
+
+func TestADialectWithoutAnEchoSendsNoneAfterTheSignOn(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		d, err := dialect.Parse("test", []byte("echo: null"))
+		must(t, err)
+		s := newScripted(t)
+		s.firstEcho = true
+		l := s.open(func(c *Config) { c.Dialect = d })
+		s.peer().pays(l, 1, "00")
+	})
+}

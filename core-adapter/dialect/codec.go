@@ -222,18 +222,15 @@ func (c *Codec) unpadded(number int, value []byte) []byte {
 // IsAnswer reports whether the dialect has answers of this type.
 func (c *Codec) IsAnswer(mti iso8583.MTI) bool { return c.byAnswer[mti] != nil }
 
-// IsCoreRequest reports whether the core may send requests of this type.
-func (c *Codec) IsCoreRequest(mti iso8583.MTI) bool { return slices.Contains(c.requests.types, mti) }
+// IsCoreRequest reports whether the core may send requests of this type. It may also repeat them: 0801 is 0800 again.
+func (c *Codec) IsCoreRequest(mti iso8583.MTI) bool {
+	const repeatMark = 1
+	return slices.Contains(c.requests.types, mti) || slices.Contains(c.requests.types, mti&^repeatMark)
+}
 
-// IsSignOff reports whether the core ends the session with this message. The codes are the standard's: 002 in field 70, and
-// since 1993 the function code 802. No setting names them, so that the presets keep the checksums that older nodes compute.
+// IsSignOff reports whether the core ends the session with this message.
 func (c *Codec) IsSignOff(m *iso8583.Message) bool {
-	const fieldFunction = 24
-	code := "002"
-	if c.requests.codeField == fieldFunction {
-		code = "802"
-	}
-	return c.IsCoreRequest(m.MTI()) && m.Is(c.requests.codeField, code)
+	return c.IsCoreRequest(m.MTI()) && slices.Contains(c.requests.signOff, m.Text(c.requests.codeField))
 }
 
 // RequestTypeIn returns the type of a message, as ReadFrame has returned it, and whether by the standard that is a request, an

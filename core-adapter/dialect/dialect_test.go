@@ -71,6 +71,8 @@ func TestAWrongFileIsRefusedWithLineAndRemedy(t *testing.T) {
 	f("match: [7, 32]\n", 1, "such as 11 or 37")
 	f("match: [11, 41]\n", 1, "the inquiry has no field 41")
 	f("inquiry:\n  type: \"0200\"\n  match: [37]\n", 1, "cannot be told from those to the debit")
+	f("core-requests:\n  sign-off: [\"072\", \"0720\"]\n", 2, `"0720" does not fit field 70`)
+	f("core-requests:\n  sign-off: bye\n", 2, "does not fit field 70")
 	f("core-requests:\n  types: [0200]\n", 2, "no network message")
 	f("extends: netbank\ncheck:\n  # - 4\n", 2, "check has no value")
 	f("debit:\n  fields:\n    2:   # to be agreed\n", 3, "debit.fields.2 has no value")

@@ -225,7 +225,7 @@ func (r *reader) balanceField(n *node) balanceField {
 type coreRequests struct {
 	types             []iso8583.MTI
 	codeField         int
-	accept            []string
+	accept, signOff   []string
 	approved, refused string
 }
 
@@ -233,7 +233,7 @@ func (r *reader) coreRequests(d *Dialect, n *node) (c coreRequests) {
 	if n.kind == null {
 		return c
 	}
-	r.keys(n, "types", "code-field", "accept", "approved", "refused")
+	r.keys(n, "types", "code-field", "accept", "sign-off", "approved", "refused")
 	for _, item := range r.items(n.get("types")) {
 		mti := r.requestType(item)
 		if mti>>8&0xf != 8 {
@@ -245,14 +245,34 @@ func (r *reader) coreRequests(d *Dialect, n *node) (c coreRequests) {
 		c.accept = append(c.accept, r.text(item))
 	}
 	c.codeField = r.number(n.get("code-field"), 2, iso8583.LastField)
-	code := func(v *node) string {
-		format := &d.layout.fields[iso8583.FieldResponse]
-		text := format.fit([]byte(r.text(v)))
-		if err := format.check(0, iso8583.FieldResponse, text); err != nil {
-			r.fail(v, "%.20q does not fit field 39; write a response code of the core's", v.text)
-		}
-		return string(text)
-	}
-	c.approved, c.refused = code(n.get("approved")), code(n.get("refused"))
+	c.signOff = r.signOffCodes(d, c.codeField, n.get("sign-off"))
+	c.approved = r.codeFor(d, iso8583.FieldResponse, n.get("approved"))
+	c.refused = r.codeFor(d, iso8583.FieldResponse, n.get("refused"))
 	return c
+}
+
+// signOffCodes returns the standard's code unless the dialect names its own: 002 in field 70, and since 1993 the function code
+// 802. The presets name none, so that they keep the checksums that older nodes compute.
+func (r *reader) signOffCodes(d *Dialect, field int, n *node) (codes []string) {
+	const fieldFunction = 24
+	switch {
+	case n.kind == null && field == fieldFunction:
+		return []string{"802"}
+	case n.kind == null:
+		return []string{"002"}
+	}
+	for _, item := range r.items(n) {
+		codes = append(codes, r.codeFor(d, field, item))
+	}
+	return codes
+}
+
+// codeFor returns a code as it stands in a field.
+func (r *reader) codeFor(d *Dialect, field int, n *node) string {
+	format := &d.layout.fields[field]
+	text := format.fit([]byte(r.text(n)))
+	if err := format.check(0, field, text); err != nil {
+		r.fail(n, "%.20q does not fit field %d; write a code of the core's", n.text, field)
+	}
+	return string(text)
 }

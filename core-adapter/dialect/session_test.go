@@ -24,6 +24,7 @@ func TestEveryPresetKnowsItsSignOff(t *testing.T) {
 		}
 		for _, mti := range c.requests.types {
 			f(mti, signOff, true)
+			f(mti+1, signOff, true) // its repeat
 			f(mti.Answer(), signOff, false)
 			for _, code := range others {
 				f(mti, code, false)

@@ -93,6 +93,7 @@ const (
 	InquiryRequest MTI = 0x0600
 	InquiryAnswer  MTI = 0x0610
 	NetworkRequest MTI = 0x0800
+	NetworkRepeat  MTI = 0x0801
 	NetworkAnswer  MTI = 0x0810
 )
 
@@ -115,6 +116,7 @@ var layouts = [...]layout{
 	{InquiryRequest, []uint8{7, 11, 32, 37, 48}},
 	{InquiryAnswer, []uint8{7, 11, 32, 39}},
 	{NetworkRequest, []uint8{7, 11, 70}},
+	{NetworkRepeat, []uint8{7, 11, 70}},
 	{NetworkAnswer, []uint8{7, 11, 39, 70}},
 }
 

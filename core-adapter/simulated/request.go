@@ -76,7 +76,7 @@ func (k *link) take(frame []byte) error {
 		return err
 	}
 	r.link, r.server = k, k.server
-	if mti == iso8583.NetworkRequest {
+	if mti == iso8583.NetworkRequest || mti == iso8583.NetworkRepeat {
 		defer r.release()
 		return k.network(&r.message)
 	}
