@@ -48,6 +48,7 @@ func (q *partnerQueue) buildMessage(r *result) (uri string, message []byte) {
 	case q.registered.Load().Check(uri) != nil:
 		// The address was registered when the payment was created, but is not any more. It may be registered again, so
 		// the notice is repeated like a failed one, but this does not count as a failure of the partner.
+		q.recordWithheld(n, uri)
 		r.withheld = true
 		return "", nil
 	}
@@ -59,8 +60,10 @@ func (q *partnerQueue) buildMessage(r *result) (uri string, message []byte) {
 		q.d.logger.Error("webhook: cannot write a message", "payment", n.Payment.String(), "error", err)
 		return "", nil
 	}
-	r.server, r.secret = serverOf(uri), q.secret.Load()
-	if r.wait, r.probe = q.servers.enter(r.server, r.share, time.Now()); r.wait > 0 {
+	r.server = serverOf(uri)
+	r.secret = q.secret.Load()
+	r.wait, r.probe = q.servers.enter(r.server, r.share, time.Now())
+	if r.wait > 0 {
 		r.withheld = true
 		return "", nil
 	}

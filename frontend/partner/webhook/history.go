@@ -22,12 +22,13 @@ const (
 // Result is how an attempt ended.
 type Result string
 
-// The results. With the last two, nothing was sent.
+// The results. With the last three, nothing was sent.
 const (
 	ResultAccepted   Result = "accepted"   // 2xx
 	ResultGone       Result = "gone"       // 410
 	ResultThrottled  Result = "throttled"  // 429 or 503 with Retry-After
 	ResultFailed     Result = "failed"     // any other answer, or none
+	ResultWithheld   Result = "withheld"   // the address is not registered any more; it will be tried again
 	ResultSuppressed Result = "suppressed" // the address had answered 410
 	ResultGivenUp    Result = "given-up"   // it will not be tried again
 )
@@ -129,6 +130,12 @@ func (q *partnerQueue) recordSent(r *result) {
 		a.Error = string(text[:min(len(text), errorRunesMax)])
 	}
 	q.history.add(&a)
+}
+
+// recordWithheld adds a notice to the history whose address is not registered.
+func (q *partnerQueue) recordWithheld(n journal.Notice, uri string) {
+	const why = "the address is none of the partner's notificationURIs; import the partner with it again"
+	q.history.add(&Attempt{At: q.d.outbox.RealTime(), Notice: n, Server: strings.Clone(serverOf(uri)), Result: ResultWithheld, Error: why})
 }
 
 // recordUnsent adds a notice to the history that ends without another attempt.

@@ -43,6 +43,9 @@ func (p *Importer) warningsOf(l *Line) (all []error) {
 	warn(len(old.DebitMax) > 0 && len(put.DebitMax) == 0,
 		"partner %d loses its debitMax, so all its debits are rejected; to keep it, put the field into this line", put.Id)
 	warn(len(put.RedirectUris) == 0, "partner %d has no redirectURIs, so it cannot send customers to the bank", put.Id)
+	if warning := p.warnOfWithheldWebhooks(&old, put.NotificationUris); warning != nil {
+		all = append(all, warning)
+	}
 	return all
 }
 
