@@ -1064,7 +1064,7 @@ components:
       type: object
       description: >
         Fields that are not listed are ignored, but for other spellings of listed ones, and those that ask for a schedule, a conversion,
-        several payments or the terms of a mandate, which are refused. partner-api.md names them.
+        several payments, a later capture, another amount or the terms of a mandate, which are refused. partner-api.md names them.
       required: [instructedAmount, creditorAccount, creditorName]
       properties:
         endToEndIdentification: {$ref: '#/components/schemas/EndToEndID'}
@@ -1332,7 +1332,7 @@ components:
         expiresAt: {$ref: '#/components/schemas/CallExpiry'}
     Refund:
       type: object
-      description: Fields that are not listed are ignored, but for endToEndIdentification and those that a Debit refuses.
+      description: Fields that are not listed are ignored, but for endToEndIdentification, a refundAmount that differs from instructedAmount, and those that a Debit refuses.
       required: [instructedAmount]
       properties:
         instructedAmount: {$ref: '#/components/schemas/Amount'}

@@ -1,6 +1,7 @@
 package partner
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -60,14 +61,21 @@ func (a *API) createWith(ctx *fasthttp.RequestCtx, p *partner, read func(body []
 	day := journal.MillisOf(a.bank.TimeOf(now))
 	c, err := read(body, day)
 	if err == nil {
-		c.to, err = p.readAddresses(&ctx.Request.Header)
+		c.to, err = readAddresses(&ctx.Request.Header)
 	}
 	if err != nil {
 		a.badRequest(ctx, err)
 		return
 	}
-	c.expires += now - day
 	hash := requestHashes{exact: c.hash(body), canonical: c.hash(canonicalJSON(body))}
+	if refusal := p.checkAddresses(c.to); refusal != nil { // they may have been registered at the first call
+		c.unlessRepeated = cmp.Or(c.unlessRepeated, refusal)
+		c.to = addresses{}
+	}
+	if c.unlessRepeated != nil {
+		c.expires = day - journal.Millis(expiresMax/time.Millisecond) // which the journal refuses, unless it knows the key
+	}
+	c.expires += now - day
 	fl, first := a.creates.begin(hashKey(p.id, key), hash)
 	if fl == nil {
 		a.capacity(ctx, capacityWait)
@@ -179,8 +187,8 @@ func (a *API) answerOf(id journal.PaymentID, o *order, res journal.Result, err e
 	case journal.ConsentDiffers:
 		return answer{problem: problemFormat, detail: "debtorAccount: the bank knows no account in " + o.currency + " by this IBAN; give the account's number as bban, or leave the field out to let the customer choose"}
 	case journal.BadCommand:
-		if o.overdue {
-			return answer{problem: problemParameter, detail: notToday(a.today())}
+		if refusal, ok := errors.AsType[*fieldError](o.unlessRepeated); ok {
+			return answer{problem: refusal.kind, detail: refusal.detail}
 		}
 		if o.seen&fieldExpiresAt != 0 {
 			// readOrder leaves this check to the journal, which looks at the key first. So a repeat gets its answer
@@ -330,32 +338,49 @@ func newPaymentID(now journal.Millis, key journal.Key16) journal.PaymentID {
 	return journal.NewPaymentID(now, key, binary.BigEndian.Uint16(random[:]))
 }
 
-func (p *partner) readAddresses(header *fasthttp.RequestHeader) (to addresses, err error) {
-	if to.redirect, err = readAddress(header, headerRedirectURI, p.redirects); err != nil {
-		return to, err
+func readAddresses(header *fasthttp.RequestHeader) (addresses, error) {
+	redirect, redirectErr := single(header, headerRedirectURI)
+	nok, nokErr := single(header, headerNokRedirectURI)
+	notification, notificationErr := single(header, headerNotificationURI)
+	if err := cmp.Or(redirectErr, nokErr, notificationErr); err != nil {
+		return addresses{}, err
 	}
-	if to.redirect == "" {
-		return to, badField(headerRedirectURI, "is required: the address to which the customer returns after the payment")
+	if len(redirect) == 0 {
+		return addresses{}, badField(headerRedirectURI, "is required: the address to which the customer returns after the payment")
 	}
-	if to.nok, err = readAddress(header, headerNokRedirectURI, p.redirects); err != nil {
-		return to, err
-	}
-	if to.nok == "" {
-		to.nok = to.redirect
-	}
-	to.notification, err = readAddress(header, headerNotificationURI, p.notifications)
-	return to, err
+	to := addresses{redirect: string(redirect), nok: string(nok), notification: string(notification)}
+	to.nok = cmp.Or(to.nok, to.redirect)
+	return to, nil
 }
 
-// readAddress returns the address in a header, or "" if there is none.
+func (p *partner) checkAddresses(to addresses) error {
+	return cmp.Or(
+		checkAddress(headerRedirectURI, to.redirect, p.redirects),
+		checkAddress(headerNokRedirectURI, to.nok, p.redirects),
+		checkAddress(headerNotificationURI, to.notification, p.notifications),
+	)
+}
+
+// checkAddress refuses the address in a header unless it is registered or empty.
+func checkAddress(name, address string, registered callback.Registered) error {
+	if address == "" {
+		return nil
+	}
+	if err := registered.Check(address); err != nil {
+		return badField(name, "%s", err)
+	}
+	return nil
+}
+
+// readAddress returns the address in a header, or "" if there is none or it is refused.
 func readAddress(header *fasthttp.RequestHeader, name string, registered callback.Registered) (string, error) {
 	value, err := single(header, name)
-	if err != nil || len(value) == 0 {
-		return "", err
-	}
 	address := string(value)
-	if err := registered.Check(address); err != nil {
-		return "", badField(name, "%s", err)
+	if err == nil {
+		err = checkAddress(name, address, registered)
+	}
+	if err != nil {
+		return "", err
 	}
 	return address, nil
 }

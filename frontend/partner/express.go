@@ -22,13 +22,15 @@ type expressRoute struct {
 	idName        string       // of the path parameter with the payment's id
 	parent        string       // what the parent is called
 	unknown       *problemKind // the parent is not known
+	fields        fieldRules
 }
 
 var (
-	debits  = &expressRoute{journal.KindDebit, pathMandates + "/", "/debits/", "paymentId", "mandate", problemNoMandate}
+	debits  = &expressRoute{journal.KindDebit, pathMandates + "/", "/debits/", "paymentId", "mandate", problemNoMandate, debitFields}
 	refunds = &expressRoute{
 		journal.KindRefund, "/v1/payments/", "/refunds/", "refundId", "original payment",
 		problemUnknown.withDetail("this partner has no such payment to refund; a refund cannot be refunded, and a finished payment is kept for a limited time"),
+		refundFields,
 	}
 )
 
@@ -36,11 +38,11 @@ var (
 // parent fixes: a partner that sends them expects something that would not happen.
 //
 // It refuses nothing that may be a repeat: not a currency that the bank no longer lists, and not a requestedExecutionDate of
-// the last days, which is due. The caller checks expiresAt.
+// the last days, which is due. Unknown fields only set unlessRepeated. The caller checks expiresAt.
 func readExpress(body []byte, route *expressRoute, now journal.Millis, offset journal.UTCOffset) (order, error) {
 	today := journal.DayOf(now, offset)
 	var o order
-	unknown, err := readBody(body, expressFields, func(s *scanner, name []byte) error {
+	unknown, err := readBody(body, route.fields, func(s *scanner, name []byte) error {
 		switch string(name) {
 		case "endToEndIdentification":
 			if route == debits {
@@ -58,27 +60,36 @@ func readExpress(body []byte, route *expressRoute, now journal.Millis, offset jo
 	if route == debits {
 		o.endToEndID = cmp.Or(o.endToEndID, notProvided)
 	}
-	err = cmp.Or(o.checkUnknown(unknown, body, now, offset), o.checkAmount(&instructedAmount, nil), o.joinRemittance(), o.checkExecutionDate(today))
-	return o, err
+	err = cmp.Or(o.checkAmount(&instructedAmount, nil), o.joinRemittance(), o.checkExecutionDate(today))
+	o.unlessRepeated = o.checkUnknown(unknown, body, now, offset) // in place of that for a day that is due
+	if err != nil {
+		return o, cmp.Or(o.unlessRepeated, err)
+	}
+	return o, nil
 }
 
 // express returns the handler that makes a debit or refund. It looks nothing up, and refuses no sound request by itself:
 // it may be the repeat of one that was charged, which only the leader knows.
 func (a *API) express(route *expressRoute) partnerHandler {
 	return func(ctx *fasthttp.RequestCtx, p *partner) {
-		x, reordered, ok := a.expressRequest(ctx, p, route)
+		x, o, ok := a.expressRequest(ctx, p, route)
 		if !ok {
 			return
 		}
-		x.Check = a.riskCheck(&x)
+		if o.unlessRepeated == nil {
+			x.Check = a.riskCheck(&x)
+		} else {
+			x.Expires = longExpired // so the journal answers a repeat, and creates nothing
+		}
 		res, err := a.mandates.Express(x)
 		// The journal compares the joined remittance text, and the first call may have had its fields in another order.
-		for _, text := range reordered {
+		for _, text := range o.reorderedRemittances() {
 			if err == nil && res.Verdict == journal.KeyConflict {
 				x.Remittance = text
 				res, err = a.mandates.Express(x)
 			}
 		}
+		keyIsFree := res.Refusal != nil || res.Verdict == journal.NotAllowed
 		switch {
 		case errors.Is(err, cluster.ErrNoRefunds):
 			a.problem(ctx, problemNoRefunds)
@@ -87,6 +98,8 @@ func (a *API) express(route *expressRoute) partnerHandler {
 		case err != nil:
 			a.metrics.expressUncertain.Inc()
 			writeExpressCreated(ctx, route, x.Parent, res.ID, journal.Standing{State: journal.StateInDoubt})
+		case keyIsFree && o.unlessRepeated != nil:
+			a.badRequest(ctx, o.unlessRepeated)
 		case res.Refusal != nil:
 			a.refuseAtGate(ctx, p, res.Refusal)
 		case res.Unchecked:
@@ -106,34 +119,41 @@ func (a *API) express(route *expressRoute) partnerHandler {
 	}
 }
 
+// longExpired is the earliest expiry of a request; 0 would mean never.
+const longExpired journal.Millis = 1
+
 // expiredDetail does not speak for earlier calls, whose keys may have been dropped or lost.
 const expiredDetail = "expiresAt: has passed; by the bank's clock it is %s. This call did nothing; " +
 	"GET " + pathSearch + " with its idempotency key tells whether an earlier one did"
 
-// expressRequest reads a request, and its reorderedRemittances. If something is wrong with it, it answers and reports false.
-func (a *API) expressRequest(ctx *fasthttp.RequestCtx, p *partner, route *expressRoute) (x cluster.ExpressRequest, reordered []string, ok bool) {
-	if x.Parent, ok = a.pathID(ctx, "id", route.unknown); !ok {
-		return x, nil, false
+// expressRequest reads a request. If something is wrong with it, it answers and reports false.
+func (a *API) expressRequest(ctx *fasthttp.RequestCtx, p *partner, route *expressRoute) (x cluster.ExpressRequest, o order, ok bool) {
+	x.Parent, ok = a.pathID(ctx, "id", route.unknown)
+	if !ok {
+		return x, o, false
 	}
-	if x.Key, ok = a.idempotencyKey(ctx); !ok {
-		return x, nil, false
+	x.Key, ok = a.idempotencyKey(ctx)
+	if !ok {
+		return x, o, false
 	}
 	now := a.timeOfDay()
 	o, err := readExpress(ctx.PostBody(), route, now, a.offset(now))
 	if err == nil && o.seen&fieldExpiresAt != 0 {
 		err = o.checkExpiry(now)
-		x.Expires = max(o.expires, 1) // 0 would mean never
-	}
-	if err == nil {
-		x.NotificationURI, err = readAddress(&ctx.Request.Header, headerNotificationURI, p.notifications)
+		x.Expires = max(o.expires, longExpired)
 	}
 	if err != nil {
 		a.badRequest(ctx, err)
-		return x, nil, false
+		return x, o, false
 	}
-	x.Partner, x.Refund = p.id, route == refunds
-	x.Amount, x.EndToEndID, x.Remittance = journal.Money{Minor: o.minor, Currency: o.currency}, o.endToEndID, o.remittance
-	return x, o.reorderedRemittances(), true
+	x.NotificationURI, err = readAddress(&ctx.Request.Header, headerNotificationURI, p.notifications)
+	o.unlessRepeated = cmp.Or(o.unlessRepeated, err) // the address may have been registered at the first call
+	x.Partner = p.id
+	x.Refund = route == refunds
+	x.Amount = journal.Money{Minor: o.minor, Currency: o.currency}
+	x.EndToEndID = o.endToEndID
+	x.Remittance = o.remittance
+	return x, o, true
 }
 
 // isExpress reports whether a request that was not routed asks for a debit or refund.

@@ -45,7 +45,7 @@ type order struct {
 	expiresAt         string
 	expires           journal.Millis
 	executionDate     journal.Day
-	overdue           bool              // executionDate is over, so the request can only be a repeat
+	unlessRepeated    error             // the refusal of a request whose key the journal does not know
 	unstructured      string            // remittance before the other fields were joined to it
 	moreRemittance    []remittanceField // the other fields for remittance information, in the order of the body
 	accountCurrencies [2]string         // of creditorAccount and debtorAccount, where they have one
@@ -85,16 +85,21 @@ func badField(field, format string, args ...any) error {
 }
 
 // readOrder decodes and checks the body of a create. It ignores unknown fields, as the Berlin Group's guidelines
-// require, except those that would change what is paid, or when. offset is the bank's.
+// require, except those that would change what is paid, or when. An earlier release may have ignored those too, so they
+// only set unlessRepeated. offset is the bank's.
 func readOrder(body []byte, currencies []string, now journal.Millis, offset journal.UTCOffset) (order, error) {
 	var o order
 	unknown, err := readBody(body, orderFields, o.member)
 	if err != nil {
 		return o, err
 	}
-	today := journal.DayOf(now, offset)
-	err = cmp.Or(o.checkUnknown(unknown, body, now, offset), o.check(currencies, now, today))
-	return o, err
+	err = o.check(currencies, now, journal.DayOf(now, offset))
+	refusal := o.checkUnknown(unknown, body, now, offset)
+	if err != nil {
+		return o, cmp.Or(refusal, err)
+	}
+	o.unlessRepeated = cmp.Or(refusal, o.unlessRepeated)
+	return o, nil
 }
 
 // readBody calls member for each member of the JSON object in a body. It returns the unused fields, at any depth, that
@@ -229,32 +234,30 @@ func (o *order) check(currencies []string, now journal.Millis, today journal.Day
 	if err := o.checkAmount(&instructedAmount, currencies); err != nil {
 		return err
 	}
-	if err := cmp.Or(o.checkParties(), o.joinRemittance(), o.checkExecutionDate(today), o.checkExpiry(now)); err != nil {
-		return err
-	}
-	if o.overdue {
-		o.expires = now - journal.Millis(expiresMax/time.Millisecond) // which the journal refuses, unless it knows the key
-	}
-	return nil
+	return cmp.Or(o.checkParties(), o.joinRemittance(), o.checkExecutionDate(today), o.checkExpiry(now))
 }
 
 // repeatDays is for how many days after its requestedExecutionDate a request may be repeated: idempotency keys are kept
 // for two.
 const repeatDays = 3
 
-// checkExecutionDate sets o.overdue.
+// checkExecutionDate sets o.unlessRepeated for a day that has just ended.
 func (o *order) checkExecutionDate(today journal.Day) error {
 	if o.seen&fieldExecutionDate == 0 {
 		return nil
 	}
-	if o.overdue = o.executionDate < today; o.executionDate > today || o.executionDate < today-repeatDays {
-		return &fieldError{problemParameter, notToday(today)}
+	if o.executionDate > today || o.executionDate < today-repeatDays {
+		return notToday(today)
+	}
+	if o.executionDate < today {
+		o.unlessRepeated = notToday(today)
 	}
 	return nil
 }
 
-func notToday(today journal.Day) string {
-	return fmt.Sprintf("requestedExecutionDate: every payment is executed at once; give today's date by the bank's calendar, %s, or leave this field out", today)
+func notToday(today journal.Day) error {
+	const detail = "requestedExecutionDate: every payment is executed at once; give today's date by the bank's calendar, %s, or leave this field out"
+	return &fieldError{problemParameter, fmt.Sprintf(detail, today)}
 }
 
 func missingField(name string) error { return badField(name, "is required") }
@@ -333,12 +336,6 @@ func (a *API) offset(at journal.Millis) journal.UTCOffset {
 
 // timeOfDay returns the time by the bank's clock, which may differ from the journal's.
 func (a *API) timeOfDay() journal.Millis { return journal.MillisOf(a.bank.TimeOf(a.bank.Now())) }
-
-// today returns the day by the bank's calendar.
-func (a *API) today() journal.Day {
-	now := a.timeOfDay()
-	return journal.DayOf(now, a.offset(now))
-}
 
 // appendTime appends the time of day of a stamp.
 func (a *API) appendTime(dst []byte, at journal.Millis) []byte {

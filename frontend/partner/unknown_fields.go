@@ -1,6 +1,7 @@
 package partner
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"regexp"
@@ -39,7 +40,10 @@ const (
 	anyTime  = "executionDate"
 	anyLimit = "maximumAmount"
 	laterDay = "*" // no folded name: any field that asks for a later day
+	noCharge = "!" // no folded name: any field that asksForNoCharge
 )
+
+const otherAmount = "differs from instructedAmount, which is what the bank would pay; write the amount there, and leave this field out"
 
 var (
 	timeName = regexp.MustCompile(`(execution|collection|^interbanksettlement|^value|^scheduled|^(first|final|last|recurring)payment)` +
@@ -65,9 +69,15 @@ var (
 			refuse("the bank converts nothing; leave this field out", conversionFields...).
 			refuse("a call makes one payment, of its instructedAmount; leave this field out", amountFields...).
 			refuse("is a term of a mandate, and no payment has it; leave this field out", slices.Concat(termsFields, otherTermsFields)...).
+			refuse(otherAmount, captureAmountFields...).
+			refuse(otherAmount, plainAmount).
+			with(noCharge, "the bank would pay at once, and can neither reserve money nor only check a request; leave this field out, and call when the payment is due").
 			spell(usedFields...)
 
-	expressFields = orderFields.with(laterDay, "every payment is executed at once; leave this field out, or write today as YYYY-MM-DD if it is a day")
+	debitFields = orderFields.with(laterDay, "every payment is executed at once; leave this field out, or write today as YYYY-MM-DD if it is a day")
+
+	// In a refund, a captured amount describes the original payment, so it is ignored.
+	refundFields = maps.Clone(debitFields).refuse(otherAmount, refundAmountFields...).refuse("", captureAmountFields...)
 
 	mandateFields = fieldRules{}.
 			refuse("a mandate pays nothing by itself; leave this field out, and request each debit when it is due",
@@ -136,9 +146,11 @@ type refusedField struct {
 }
 
 func (f *refusedField) refusal() error {
-	path := indexInPath.ReplaceAllString(strings.Join(slices.Collect(f.path.Tokens()), "."), "[$1]") // such as periodicLimits[0].frequency
+	path := indexInPath.ReplaceAllString(f.dottedPath(), "[$1]") // such as periodicLimits[0].frequency
 	return &fieldError{problemParameter, fmt.Sprintf("%.200s: %s", path, f.why)}
 }
+
+func (f *refusedField) dottedPath() string { return strings.Join(slices.Collect(f.path.Tokens()), ".") }
 
 var indexInPath = regexp.MustCompile(`\.(\d+)\b`)
 
@@ -146,19 +158,41 @@ var indexInPath = regexp.MustCompile(`\.(\d+)\b`)
 // null or empty and so asks for nothing.
 func (s *scanner) unknown(name []byte) error {
 	f := refusedField{name: foldName(string(name))}
-	if f.why = s.rules.why(f.name); f.why == "" || s.json.StackDepth() > 1 && labelFields[f.name] != "" {
-		outer := s.topic
-		s.topic = outer.of(f.name)
-		err := s.skip()
-		s.topic = outer
-		return err
+	f.why = s.rules.why(f.name)
+	countsOnlyAtTop := labelFields[f.name] != "" || f.name == plainAmount
+	ofOtherObject := countsOnlyAtTop && s.json.StackDepth() > 1
+	if f.why == "" || ofOtherObject {
+		return s.skipField(f.name)
 	}
 	f.path = s.json.StackPointer()
 	value, err := s.raw()
-	if f.value = string(value); !slices.Contains([]string{"null", `""`, "[]", "{}"}, strings.Join(strings.Fields(f.value), "")) {
+	f.value = string(value)
+	if !isEmpty(f.value) {
 		s.refused = append(s.refused, f)
 	}
 	return err
+}
+
+func isEmpty(value string) bool {
+	return slices.Contains([]string{"null", `""`, "[]", "{}"}, strings.Join(strings.Fields(value), ""))
+}
+
+// skipField reads the value of a field that its folded name alone does not refuse.
+func (s *scanner) skipField(name string) error {
+	from := s.json.InputOffset()
+	outer := s.topic
+	s.topic = outer.of(name)
+	err := s.skip()
+	s.topic = outer
+	if err != nil {
+		return err
+	}
+	value := bytes.TrimLeft(s.in[from:s.json.InputOffset()], ": \t\r\n")
+	why := s.rules[noCharge]
+	if why != "" && asksForNoCharge(name, value) && instructs(s.json.StackPointer()) {
+		s.refused = append(s.refused, refusedField{path: s.json.StackPointer(), name: name, value: string(value), why: why})
+	}
+	return nil
 }
 
 // noteTime notes the value that was just read, if the rules refuse a later day and it may be one.
@@ -184,7 +218,7 @@ func checkUnknownTerms(unknown []refusedField) error {
 	return nil
 }
 
-// checkUnknown refuses the unknown fields of an order, except those that ask for what happens anyway.
+// checkUnknown refuses the unknown fields of an order, except those that ask for what happens anyway. It follows checkAmount.
 func (o *order) checkUnknown(unknown []refusedField, body []byte, now journal.Millis, offset journal.UTCOffset) error {
 	today := journal.DayOf(now, offset)
 	unknown = slices.DeleteFunc(unknown, func(f refusedField) bool { return f.name == "" && !f.asksForLaterDay(now, offset) })
@@ -201,7 +235,8 @@ func (o *order) checkUnknown(unknown []refusedField, body []byte, now journal.Mi
 		return err
 	})
 	for _, f := range unknown {
-		text, harmless := strings.Trim(f.value, `"`), used[f.name] == f.value
+		text := strings.Trim(f.value, `"`)
+		harmless := used[f.name] == f.value
 		switch f.name {
 		case "currencyoftransfer":
 			harmless = strings.EqualFold(text, o.currency)
@@ -215,6 +250,9 @@ func (o *order) checkUnknown(unknown []refusedField, body []byte, now journal.Mi
 		if timeName.MatchString(f.name) && strings.HasSuffix(f.name, "date") && !lastName.MatchString(f.name) {
 			day, err := journal.ParseDay(text)
 			harmless = err == nil && day <= today && day >= today-repeatDays
+		}
+		if f.name == plainAmount || slices.Contains(captureAmountFields, f.name) || slices.Contains(refundAmountFields, f.name) {
+			harmless = !o.statesOtherAmount(&f)
 		}
 		if !harmless {
 			return f.refusal()
