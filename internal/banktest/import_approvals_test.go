@@ -215,3 +215,29 @@ func TestNewRecords_ADryRunComparesRequestsWithTheBanksExport(t *testing.T) {
 		}
 	})
 }
+
+func TestNewRecords_ADryRunSetsAReplacedPasswordApartFromFirstOnes(t *testing.T) {
+	f := func(replacement string) {
+		runNightly(t, func(b nightlyBank) {
+			b.does("approvals on --new-records")
+			var asked, export string
+			for id := 11; id < 23; id++ { // more than a line names
+				asked += customerLine(id, firstPassword, otherPassword)
+				export += customerLine(id)
+			}
+			compare := func(old string, words ...string) string {
+				return b.by("bob", 0, "customers import --dry-run "+b.File("export", export+old), words...)
+			}
+			b.sends(75, "customers", asked+replacement)
+			compare(customerLine(101), "(records: 13):\n  replacedPassword: not as requested for id 101\n  password: not as requested for id 11, ", "and 2 more")
+			if said := compare(replacement, "  password: not"); strings.Contains(said, "replacedPassword") {
+				t.Errorf("the export has the replacement:\n%s", said)
+			}
+		})
+	}
+	f(customerLine(101, firstPassword, otherPassword))
+	f(customerLine(101, firstPassword, otherPassword, `"tier"`, `"resetPassword":true,"tier"`))
+	hash, err := bcrypt.GenerateFromPassword([]byte(otherPassword), bcrypt.DefaultCost)
+	must(t, err)
+	f(customerLine(101, `"password"`, `"passwordHash"`, firstPassword, string(hash)))
+}

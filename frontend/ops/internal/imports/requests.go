@@ -12,6 +12,9 @@ import (
 // changesPerView keeps a look at the journal brief, because nothing is applied meanwhile.
 const changesPerView = 500
 
+// replacedPassword sets an existing customer's password apart from first passwords, which an approver may pass over.
+const replacedPassword = "replacedPassword"
+
 // Changes returns the changes that the request with a digest has listed.
 func (p *Importer) Changes(digest []byte, now journal.Millis) iter.Seq[journal.ListedChange] {
 	return func(yield func(journal.ListedChange) bool) {
@@ -63,7 +66,11 @@ func (i *Job) compareRequest(number uint64, changes iter.Seq[journal.ListedChang
 		}
 	}
 	c := api.Comparison{Request: number, Records: len(records)}
-	for _, field := range slices.Sorted(maps.Keys(differing)) {
+	fields := slices.Sorted(maps.Keys(differing))
+	if at := slices.Index(fields, replacedPassword); at > 0 {
+		fields = slices.Insert(slices.Delete(fields, at, at+1), 0, replacedPassword)
+	}
+	for _, field := range fields {
 		slices.Sort(differing[field])
 		ids := slices.Compact(differing[field])
 		c.Differences = append(c.Differences, api.Mismatch{Field: field, Records: len(ids), IDs: ids[:min(len(ids), errorsShown)]})
@@ -86,8 +93,11 @@ func differences(asked journal.ListedChange, inLine []Change) (fields []string) 
 			}
 		}
 	}
-	if len(fields) == 0 {
-		return []string{asked.Field}
+	switch {
+	case len(fields) > 0:
+		return fields
+	case asked.Field == journal.CredentialPassword.String(): // a first password is part of a new person
+		return []string{replacedPassword}
 	}
-	return fields
+	return []string{asked.Field}
 }
