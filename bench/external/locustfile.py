@@ -216,10 +216,12 @@ class Payment(Shop):
         page = self.load("open", link)
         while (name := page.headers.get("Netbank-Page", f"unnamed; why={page.status_code}")) != "settled":
             step = name.partition(";")[0]
-            refresh = re.fullmatch(r"(\d+); url=(/(?!/).*)", page.headers.get("Refresh", ""))  # only to the bank's own pages
-            if step in WAITING and refresh:
+            refresh = re.fullmatch(r"(\d+)(?:; url=(/(?!/).*))?", page.headers.get("Refresh", ""))  # only to the bank's own pages
+            reloads = refresh and not refresh[2]  # a balancer's page names no address
+            leads_on = refresh and step in WAITING
+            if reloads or leads_on:
                 self.pause(step, int(refresh[1]))
-                page = self.load(step, urljoin(page.url, refresh[2]))
+                page = self.load(step, urljoin(page.url, refresh[2] or ""))
             elif name == "sign-in":
                 page = self.submit(step, page, "password", username=self.customer["username"], password=self.customer["password"])
             elif name == "confirm":

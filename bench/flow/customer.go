@@ -56,7 +56,7 @@ func NewSite(d *demo.Demo, o Options) (*Site, error) {
 	if base.Scheme == "https" {
 		config = &tls.Config{RootCAs: o.Roots, ServerName: base.Hostname()}
 	}
-	s := &Site{client: o.client(base.Host, config), base: base, merchant: d.Partner.RedirectURI, timeout: o.Timeout, wait: time.Sleep}
+	s := &Site{client: o.client(base, config), base: base, merchant: d.Partner.RedirectURI, timeout: o.Timeout, wait: time.Sleep}
 	if s.provider, err = newProvider(d.Provider.URL, o); err != nil {
 		return nil, err
 	}

@@ -51,7 +51,7 @@ type Options struct {
 // ErrClosed means that the server closed the connection without an answer.
 var ErrClosed = fasthttp.ErrConnectionClosed
 
-func (o Options) client(address string, config *tls.Config) *fasthttp.HostClient {
+func (o Options) client(server *url.URL, config *tls.Config) *fasthttp.HostClient {
 	if o.Conns == 0 {
 		o.Conns = ConnsDefault
 	}
@@ -64,6 +64,11 @@ func (o Options) client(address string, config *tls.Config) *fasthttp.HostClient
 	if o.Dialer == nil {
 		o.Dialer = &net.Dialer{Timeout: o.Timeout}
 	}
+	portOfScheme := "80"
+	if server.Scheme == "https" {
+		portOfScheme = "443"
+	}
+	address := net.JoinHostPort(server.Hostname(), cmp.Or(server.Port(), portOfScheme))
 	return &fasthttp.HostClient{
 		Addr: address, IsTLS: config != nil, TLSConfig: config, MaxConns: o.Conns, MaxConnWaitTimeout: o.Timeout,
 		ReadTimeout: o.Timeout, WriteTimeout: o.Timeout, MaxIdleConnDuration: o.Idle, MaxResponseBodySize: cmp.Or(o.BodyMax, BodyMax),
@@ -93,7 +98,7 @@ func NewPartner(d *demo.Demo, o Options) (*Partner, error) {
 		return nil, fmt.Errorf("flow: %w", err)
 	}
 	return &Partner{
-		client: o.client(base.Host, config), base: "https://" + base.Host, redirect: d.Partner.RedirectURI, notify: d.Partner.NotificationURI,
+		client: o.client(base, config), base: "https://" + base.Host, redirect: d.Partner.RedirectURI, notify: d.Partner.NotificationURI,
 	}, nil
 }
 

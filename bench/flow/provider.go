@@ -24,7 +24,7 @@ func newProvider(address string, o Options) (*provider, error) {
 		return nil, fmt.Errorf("flow: the provider's URL %q is not http://host:port", address)
 	}
 	o.ConnectTo = "" // that is a node of the bank
-	return &provider{client: o.client(u.Host, nil), origin: "http://" + u.Host}, nil
+	return &provider{client: o.client(u, nil), origin: "http://" + u.Host}, nil
 }
 
 func (p *provider) serves(address string) bool {

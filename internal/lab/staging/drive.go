@@ -40,7 +40,7 @@ func (*Drive) Help() string {
 
 It asks, enrols test customers, and writes a folder with their secrets and the bank's addresses. With --out, it keeps them until Ctrl-C, for 12 hours at most, while you run your tool. A script gets a temporary folder as its first argument, and only the script writes to standard output.
 
-Then it removes the customers, audits, deletes its own files, and says how many paid, how many a second, and how long they waited.
+Then it removes the customers, audits, deletes its own files, and says how many paid, how many a second, how long they waited, and how many the bank refused.
 
 With a real core, real money moves. The exit code is 0 only if the audit finds nothing, and a script has succeeded.`
 }
@@ -118,8 +118,12 @@ func (d *Drive) Run() (err error) {
 		if d.JSON != "" {
 			_ = os.Truncate(d.JSON, 0) // so that nobody takes an earlier result for this run's; there may be none
 		}
+		refusals, err := countRefusalsFromNow(ctx, s)
+		if err != nil {
+			return err
+		}
 		loadErr := load(ctx, s)
-		result, auditErr = auditLoad(context.WithoutCancel(ctx), s) // a script that failed may have moved money too
+		result, auditErr = auditLoad(context.WithoutCancel(ctx), s, refusals) // a script that failed may have moved money too
 		return errors.Join(loadErr, auditErr)
 	})
 	if result == nil {
@@ -129,7 +133,7 @@ func (d *Drive) Run() (err error) {
 }
 
 // auditLoad returns a summary also if the audit has findings, which are an error.
-func auditLoad(ctx context.Context, s *staging) (*summary, error) {
+func auditLoad(ctx context.Context, s *staging, refusals *refusalCounter) (*summary, error) {
 	// A tool may still be running. Without its customers it can move no more money, so the audit sees all.
 	removeErr := s.endCustomers(ctx)
 	report, payments, err := s.audit(ctx, nil)
@@ -145,7 +149,10 @@ func auditLoad(ctx context.Context, s *staging) (*summary, error) {
 		err = errors.New("the audit has findings")
 	}
 	payments = slices.DeleteFunc(payments, func(p ops.Payment) bool { return p.ID == s.probe })
-	return summarise(payments, report.FindingsCount), errors.Join(err, removeErr)
+	result := summarise(payments, report.FindingsCount)
+	refused, countErr := refusals.count(ctx)
+	result.Refused = refused
+	return result, errors.Join(err, removeErr, countErr)
 }
 
 func (d *Drive) report(result *summary) error {

@@ -11,8 +11,7 @@ import (
 	"netbank/frontend/ops"
 )
 
-// summary says what became of a tool's payments, by the journal. Its JSON is that of --json. A request that the bank
-// refused before it made a payment is not in the journal, so only the tool can count it.
+// summary says what became of a tool's payments, by the journal. Its JSON is that of --json.
 type summary struct {
 	Payments       int            `json:"payments"` // the sum of the next five
 	Paid           int            `json:"paid"`
@@ -21,6 +20,9 @@ type summary struct {
 	Rejected       int            `json:"rejected"`
 	InDoubt        int            `json:"inDoubt"`
 	Rejections     map[string]int `json:"rejections"` // by the journal's reason and the core's response code
+
+	// Refused counts the requests that got 429 or 503 instead of a payment. They are not in Payments, and a repeat counts again.
+	Refused int `json:"refused"`
 
 	Seconds       float64          `json:"seconds"` // from the first creation until the last payment was paid
 	PaidPerSecond float64          `json:"paidPerSecond"`
@@ -82,7 +84,7 @@ func rejectionsOf(payments []ops.Payment) map[string]int {
 
 // String returns the last line of a run.
 func (s *summary) String() string {
-	line := fmt.Sprintf("%d of %d paid", s.Paid, s.Payments)
+	line := fmt.Sprintf("%d of %d paid", s.Paid, s.Payments+s.Refused)
 	if s.Paid > 0 {
 		line += fmt.Sprintf(", %s a second", rounded(s.PaidPerSecond))
 	}
@@ -103,6 +105,7 @@ func (s *summary) String() string {
 			line += fmt.Sprintf("; %d %s", count, fate)
 		}
 	}
+	add(s.Refused, "refused by the bank (429 or 503)")
 	add(s.NeverConfirmed, "never confirmed")
 	add(s.Cancelled, "cancelled by the customer")
 	add(s.Rejected, "rejected ("+strings.Join(reasons, ", ")+")")

@@ -48,8 +48,17 @@ func TestSummary_SaysHowManyPaid_HowFast_AndWhatBecameOfTheOthers(t *testing.T) 
 		ended(journal.StateInDoubt, journal.ReasonNoAnswer), ended(journal.StateAuthorised, journal.ReasonNone))
 }
 
+func TestSummary_CountsRefusalsAsNotPaid(t *testing.T) {
+	s := summarise([]ops.Payment{paid(journal.KindDebit, 0, 500)}, 0)
+	s.Refused = 83
+	const want = "1 of 84 paid, 2 a second; they waited 0.5 s (median), 0.5 s (95 %); 83 refused by the bank (429 or 503)"
+	if got := s.String(); got != want {
+		t.Error(got)
+	}
+}
+
 func TestSummary_KeepsItsJSON(t *testing.T) {
-	const want = `{"payments":1,"paid":1,"neverConfirmed":0,"cancelled":0,"rejected":0,"inDoubt":0,"rejections":{},"seconds":0.5,"paidPerSecond":2,` +
+	const want = `{"payments":1,"paid":1,"neverConfirmed":0,"cancelled":0,"rejected":0,"inDoubt":0,"rejections":{},"refused":0,"seconds":0.5,"paidPerSecond":2,` +
 		`"waits":{"debit":{"paid":1,"medianSeconds":0.5,"p95Seconds":0.5}},"findings":3}`
 	if got, err := json.Marshal(summarise([]ops.Payment{paid(journal.KindDebit, 0, 500)}, 3)); string(got) != want {
 		t.Errorf("%s, %v", got, err)

@@ -139,6 +139,8 @@ func explainConnection(err error, server, authorityFlag string) error {
 		return fmt.Errorf("the certificate of %s is not trusted; check the address, and name its authority with %s: %w", server, authorityFlag, err)
 	case strings.Contains(err.Error(), "remote error: tls:"):
 		return fmt.Errorf("%s has refused the client certificate; use one that an authority in the bank's --partner-ca has signed: %w", server, err)
+	case errors.As(err, new(*net.AddrError)):
+		return fmt.Errorf("the address of %s is not valid; write it as https://host or https://host:port: %w", server, err)
 	case errors.As(err, new(net.Error)), errors.Is(err, io.EOF), errors.Is(err, flow.ErrClosed):
 		return notYet{fmt.Errorf("%s does not answer; check that the bank is running: %w", server, err)}
 	}
