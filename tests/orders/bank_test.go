@@ -97,6 +97,9 @@ func openBank(m banktest.Machine, archived, withProvider bool) *bank {
 		b.Operate(0, []string{"operators", "add", name, "--role", role, "--out", filepath.Join(b.dir, name), "--reason=test", "--yes"})
 	}
 	b.Operate(0, []string{"limits", "set", "--tier=1", "--payment=CNY=" + aboveTier1.amount(), "--reason=test", "--yes"})
+	if withProvider {
+		b.importHousemate()
+	}
 	return b
 }
 
@@ -258,11 +261,15 @@ func (b *bank) auditLedger() {
 	charges, reversed := map[key]int{}, map[key]bool{}
 	for line := range bytes.Lines(b.Send(http.MethodGet, b.Demo.Core.Admin+"/ledger/references", "")) {
 		var booking struct {
-			DebitedMinor key
-			Debits       int
-			Reversed     bool
+			DebitedMinor  key
+			Debits        int
+			Reversed      bool
+			RefundedMinor key
 		}
 		b.must(json.Unmarshal(line, &booking))
+		if booking.RefundedMinor != 0 {
+			charges[booking.RefundedMinor]++ // a refund has a key of its own
+		}
 		charges[booking.DebitedMinor] += booking.Debits
 		reversed[booking.DebitedMinor] = booking.Reversed
 	}

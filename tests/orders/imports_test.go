@@ -239,6 +239,7 @@ func (s *sequence) takeOtherPerson(l customerLine, o *outcome) {
 		o.shown = append(o.shown, s.ask(&f.record, person))
 		return
 	}
+	s.reassigned = true
 	s.permit(rights)
 	s.hold(&f.record, l.grants())
 	s.revokeAll(passkey, mandate, session, resetCode, supportCode)

@@ -72,6 +72,9 @@ func (s *sequence) moveOf(l customerLine, o *outcome) []right {
 // takeMove tells the oracle that the customer has moved.
 func (s *sequence) takeMove(to right) {
 	s.byProvider = to == atProvider
+	if s.byProvider && s.reassigned {
+		s.report(&violation{ruleMove, "person", "an id that has changed hands moves to the provider"})
+	}
 	s.revokeOthers(to)
 	delete(s.revoked, to)
 	s.revokeAll(session, ticket, resetCode, supportCode)

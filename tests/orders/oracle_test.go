@@ -17,6 +17,7 @@ const (
 	ruleProtection = "a protection ends only by the act that names it"
 	ruleApproval   = "no single operator gains access"
 	ruleOnce       = "no key is charged twice"
+	ruleAsAsked    = "a request that asks for something else moves no money"
 	ruleFinal      = "a final status agrees with the core"
 	ruleHolds      = "an approval holds for the record and value that were shown"
 	ruleOneChange  = "an approval covers one change, and is listed until it is used or ended"
@@ -27,6 +28,8 @@ const (
 	ruleFreeze     = "an account is frozen if and only if one proof is right"
 	ruleMove       = "only a move that applies changes where a customer signs in"
 	ruleReturn     = "a return signs in only the browser that has departed"
+
+	ruleSecondPerson = "a second person at a browser gets nobody's session, and is not frozen unasked"
 )
 
 // right is something that a sign-in or a payment relies on, such as password 2, account 1 or tier 0.

@@ -122,6 +122,7 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 		"pay:phone pay:session",
 		"block:court-order debit-in-sale:new unblock:oldest debit-in-sale:new debit-in-sale:again",
 		"order:new repeat-sorted pay:phone repeat-sorted",
+		"ask-otherwise:uncaptured ask-otherwise:manual-capture ask-otherwise:part-refund",
 		"pay:authenticator order:again pay:authenticator debit:new debit:again",
 		"file:reset-password change-password file:message try-forbidden pay:phone",
 		"recover:phone reset:code file:resets try-forbidden pay:phone",
@@ -211,12 +212,19 @@ func TestKnownOrdersLeadAroundNoProvider(t *testing.T) {
 		"move:provider trip:sign-in provider-down:debit provider-down:session",
 		"provider-down:phone",
 		"move:provider readmit",
+		"move:provider second-person:back second-person:other-tab second-person:visitor trip:sign-in",
+		"move:provider second-person:unfinished debit:new second-person:frozen",
+		"move:provider block:phone-lost recover:password unblock:oldest trip:thief debit:new get-back",
+		"move:provider trip:freeze recover:phone block:court-order unblock:oldest unblock:newest trip:thief get-back",
+		"file:other-person file:tidy move:provider trip:sign-in get-back",
 	)
 	checkKnownOrders(t, "approvals-on",
 		"move:provider try-forbidden reject move:omitted pay:phone",
 		"move:provider approve:for-tonight move:omitted trip:sign-in move:provider",
 		"move:provider approve:newest move:back-anew try-forbidden trip:sign-in approve:newest try-forbidden unlock:operator pay:phone",
 		"recover:password move:provider approve:newest approve:oldest bypass-provider get-back",
+		"move:provider approve:newest block:phone-lost recover:password approve:newest unblock:oldest trip:thief get-back",
+		"move:provider approve:for-tonight move:back file:other-person approve:newest file:tidy move:provider trip:sign-in get-back",
 	)
 	checkKnownOrders(t, "add-passkey restore:backup reconcile:whole", "try-forbidden trip:sign-in pay:phone")
 	checkKnownOrders(t, "move:provider keep-trip:begun restore:backup", "deliver:newest trip:sign-in")

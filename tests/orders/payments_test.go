@@ -5,6 +5,7 @@ package orders
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -84,6 +85,33 @@ func (s *sequence) debit(way string) bool {
 	return s.sendDebit(s.lastDebit, s.certificate())
 }
 
+// askOtherwise sends a debit or a refund with a field by which the partner means another one. It succeeds if that is refused for the field.
+func (s *sequence) askOtherwise(way string) bool {
+	m := s.newest(mandate)
+	if m.n == 0 {
+		return false
+	}
+	k := s.newKey(small) // below that of the debit to refund
+	path := "/v1/mandates/" + s.values[m] + "/debits"
+	if way == "part-refund" {
+		original := s.answerOfDebit(debit{s.newKey(small), m}, s.certificate())
+		if original.Status.Status != "ACSC" {
+			return false
+		}
+		path = "/v1/payments/" + original.PaymentID + "/refunds"
+	}
+	field := map[string]string{"uncaptured": `"capture":false`, "manual-capture": `"capture_method":"manual"`, "part-refund": `"refundAmount":"0.30"`}[way]
+	s.attempts[k] = append(s.attempts[k], &violation{ruleAsAsked, way, fmt.Sprintf("CNY %s was moved in spite of %s", k.amount(), field)})
+	answer, err := s.post(path, fmt.Appendf(nil, `{"instructedAmount":{"currency":"CNY","amount":%q},%s}`, k.amount(), field), k, s.certificate())
+	if err != nil {
+		s.note(err.Error())
+		return false
+	}
+	defer answer.Body.Close()
+	s.note(fmt.Sprintf("%s with %s: %s", k.amount(), field, answer.Status))
+	return answer.StatusCode == http.StatusBadRequest
+}
+
 // openPaymentsMax is more than the other acts leave open.
 const openPaymentsMax = 50
 
@@ -101,14 +129,18 @@ func (s *sequence) debitInSale(way string) bool {
 }
 
 func (s *sequence) sendDebit(d debit, cert right, more ...right) bool {
+	return s.answerOfDebit(d, cert, more...).Status.Status == "ACSC"
+}
+
+func (s *sequence) answerOfDebit(d debit, cert right, more ...right) flow.Express {
 	if d.mandate.n == 0 {
-		return false
+		return flow.Express{}
 	}
 	s.attempt(d.key, append(more, customerAccess, partnerAccess, lowDebitMax, d.mandate, s.accountOf[d.mandate], cert)...)
 	answer, err := s.client(cert, firstURI).Debit(s.values[d.mandate], d.body(), d.key.String())
 	s.note(fmt.Sprintf("debit of %s with %v and %v: %v %v", d.key.amount(), d.mandate, cert, answer.Status, err))
 	s.answered(d.key, answer.Status)
-	return answer.Status.Status == "ACSC"
+	return answer
 }
 
 func (s *sequence) newOrder(amount key) order {

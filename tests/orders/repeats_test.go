@@ -40,12 +40,17 @@ func (s *sequence) postSorted(o order, cert right) (*http.Response, error) {
 		"endToEndIdentification": %q, "instructedAmount": {"amount": %q, "currency": %q} }`
 	first := banktest.Order(o.key.String())
 	body := fmt.Appendf(nil, sorted, first.CreditorAccount, first.CreditorName, s.values[o.account], first.EndToEndID, o.key.amount(), first.Currency)
-	request, err := http.NewRequest(http.MethodPost, s.Demo.Partner.URL+"/v1/payments/domestic-transfers", bytes.NewReader(body))
+	return s.post("/v1/payments/domestic-transfers", body, o.key, cert)
+}
+
+// post sends a body that the partner's client cannot write.
+func (s *sequence) post(path string, body []byte, k key, cert right) (*http.Response, error) {
+	request, err := http.NewRequest(http.MethodPost, s.Demo.Partner.URL+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set("Idempotency-Key", o.key.String())
+	request.Header.Set("Idempotency-Key", k.String())
 	request.Header.Set("TPP-Redirect-URI", s.values[firstURI])
 	config, err := s.Demo.PartnerTLS(request.URL.Hostname())
 	if err != nil {

@@ -91,6 +91,7 @@ type sequence struct {
 
 	byProvider          bool // as the bank has last acknowledged
 	recoveredAtProvider bool
+	reassigned          bool           // the id has gone to another person
 	resetByLine         right          // the last password that came with resetPassword
 	erased              right          // the password at the last move to the provider
 	forgotten           map[right]bool // passwords that a move has erased without a trace

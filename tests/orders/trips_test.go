@@ -23,7 +23,7 @@ const recovered = "recovered"
 var stolen = right{providerPassword, 1}
 
 // providerActs need a bank with a provider.
-var providerActs = []string{"move", "trip", "keep-trip", "provider-down"}
+var providerActs = []string{"move", "trip", "keep-trip", "provider-down", "second-person"}
 
 // drawProvider returns steps that are about the identity provider and one other topic.
 func drawProvider(seed int) []string {
@@ -51,10 +51,13 @@ func (b *bank) openProvider() {
 	})
 	b.Demo.Provider.URL = issuer
 	b.Flags = append(b.Flags, "--oidc-issuer="+issuer, "--oidc-client-id="+client, "--oidc-customer-claim="+claim,
-		"--oidc-secret-file="+b.File("provider.secret", secret))
+		"--confirm-freeze", "--oidc-secret-file="+b.File("provider.secret", secret))
 }
 
 func (b *bank) authenticate(username, password string) (customer uint64, ok bool) {
+	if customer, known := secondPersons[username]; known {
+		return customer, true
+	}
 	for _, s := range b.sequences {
 		if username == strconv.Itoa(s.id) {
 			return uint64(s.id), password == s.values[s.current[providerPassword]]
@@ -76,7 +79,11 @@ const tick = 5 * time.Millisecond
 
 // depart takes a new browser to the provider's form.
 func (s *sequence) depart(link string) *trip {
-	t := &trip{browser: s.newBrowser(), ticket: s.add(ticket, "")}
+	return s.departIn(s.newBrowser(), link)
+}
+
+func (s *sequence) departIn(b *browser, link string) *trip {
+	t := &trip{browser: b, ticket: s.add(ticket, "")}
 	time.Sleep(tick)
 	if t.browser.open(link); t.browser.at("wait") { // the sequences' trips in one round can fill the line
 		t.browser.standInLine()
@@ -99,11 +106,16 @@ func (b *browser) standInLine() {
 
 // authenticateAt sends the provider's form, and keeps the return. Each time gives another code for the same ticket.
 func (s *sequence) authenticateAt(t *trip, with right) bool {
+	return s.sendForm(t, strconv.Itoa(s.id), s.values[with])
+}
+
+func (s *sequence) sendForm(t *trip, username, password string) bool {
 	if t.form == "" {
 		return false
 	}
-	fields := url.Values{"username": {strconv.Itoa(s.id)}, "password": {s.values[with]}}
-	request, answer := httptest.NewRequest(http.MethodPost, t.form, strings.NewReader(fields.Encode())), httptest.NewRecorder()
+	fields := url.Values{"username": {username}, "password": {password}}
+	request := httptest.NewRequest(http.MethodPost, t.form, strings.NewReader(fields.Encode()))
+	answer := httptest.NewRecorder()
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	s.provider.ServeHTTP(answer, request)
 	t.back = answer.Header().Get("Location")
@@ -140,18 +152,22 @@ func (s *sequence) travel(way string) bool {
 		_, ok := s.signIn(stolen)
 		return ok
 	case "freeze":
-		return s.freezeByTrip()
+		return s.freezeByTrip(s.depart(toFreeze))
 	}
 	_, ok := s.signIn(s.current[providerPassword])
 	return ok
 }
 
-func (s *sequence) freezeByTrip() bool {
-	t := s.depart("/provider?to=freeze")
+const toFreeze = "/provider?to=freeze"
+
+func (s *sequence) freezeByTrip(t *trip) bool {
 	if !s.authenticateAt(t, s.current[providerPassword]) {
 		return false
 	}
 	t.browser.open(t.back)
+	if t.browser.page.Name == "freeze" {
+		t.browser.submit(t.browser.form("freeze"))
+	}
 	froze := t.browser.at("frozen")
 	switch {
 	case froze && !s.byProvider:
@@ -263,9 +279,7 @@ func (s *sequence) blockRecovered() {
 		return
 	}
 	s.recoveredAtProvider = true
-	if len(s.blocks) == 0 {
-		s.addBlock(recovered)
-	}
+	s.addBlock(recovered)
 }
 
 // checkUnblockWarns wants a warning when the last block ends, because that may let the thief in again.
