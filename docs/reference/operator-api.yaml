@@ -307,7 +307,9 @@ paths:
     post:
       operationId: activatePlan
       summary: Put a plan in force for at most 24 hours, at once or later. Activations cannot overlap.
-      description: With `approval`, and always while approval is on, it waits for a second operator for an hour.
+      description: |
+        If the same plan is in force at `start`, it is prolonged: the new activation runs from the old end until `forSeconds` after `start`.
+        With `approval`, and always while approval is on, it waits for a second operator for an hour.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/ActivateRequest'}}}}
       responses: *planChanged
@@ -323,7 +325,7 @@ paths:
     parameters: *activation
     post:
       operationId: deactivatePlan
-      summary: End the active plan, or call off an activation that is scheduled or proposed.
+      summary: End the active plan, or call off an activation that is scheduled or proposed. Activations of the same plan that follow it without a gap go too.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: *planReason
       responses: *planChanged
@@ -1369,7 +1371,7 @@ components:
               version: {type: integer}
               status: {type: string, description: "The status that the webhook tells of."}
               server: {type: string, description: "Scheme, host and port."}
-              result: {type: string, enum: [accepted, gone, throttled, failed, suppressed, given-up], description: "With the last two nothing was sent: the address had answered 410, or the webhook will not be tried again."}
+              result: {type: string, enum: [accepted, gone, throttled, failed, withheld, suppressed, given-up], description: "With the last three nothing was sent: the address is not registered any more, it had answered 410, or the webhook will not be tried again."}
               answer: {type: integer, description: "The HTTP status."}
               error: {type: string, description: "Why there was no answer."}
               durationMs: {type: integer}
@@ -2377,7 +2379,7 @@ components:
                   additionalProperties: false
                   required: [field, records, ids]
                   properties:
-                    field: {type: string, description: "Its value in the request is not in the file. The word record stands for a new partner, or a new person whom the file lacks."}
+                    field: {type: string, description: "Its value in the request is not in the file. The word record stands for a new partner, or a new person whom the file lacks. The word password stands for first passwords, and replacedPassword, which comes first, for those of existing customers."}
                     records: {type: integer}
                     ids: {type: array, maxItems: 10, items: {type: integer}}
         oldHashes: {type: integer, description: "Imported lines with the password hash of another system."}
@@ -2706,6 +2708,7 @@ components:
         lag: {type: integer, description: "Entries behind the leader."}
         draining: {type: string, format: date-time, description: "When the node was drained."}
         drainReason: {type: string}
+        stopping: {type: boolean, description: "The node is being stopped in order, or has been."}
         left: {type: integer, description: "For a drained node, how many connections and payments it still has. Missing: not known, or balancers may not have noticed yet (--drain-notice)."}
         version: {type: string}
         old: {type: boolean, description: "Mandates wait for its upgrade."}

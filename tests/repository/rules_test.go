@@ -215,7 +215,7 @@ func TestEveryPackageOpensWithADocComment(t *testing.T) {
 }
 
 func TestTopLevelHoldsOnlyTheFoldersOfTheHouse(t *testing.T) {
-	folders := []string{"frontend", "session", "cluster", "core-adapter", "bench", "cmd", "internal", "tests", "docs", "deploy", "bin", "data", "dist", "results"}
+	folders := []string{"frontend", "session", "cluster", "core-adapter", "bench", "cmd", "internal", "tests", "docs", "deploy", "bank", "bin", "data", "dist", "results"}
 	entries, err := os.ReadDir(root)
 	if err != nil {
 		t.Fatal(err)
