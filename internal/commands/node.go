@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
 	"netbank/internal/exit"
 )
@@ -56,10 +57,27 @@ func (c *nodeDrain) Run(t *terminal) error {
 	}
 	var after func(*ops.Change) error
 	if c.Wait > 0 {
-		after = func(*ops.Change) error { return c.await(t, time.Now()) }
+		after = func(done *ops.Change) error {
+			if !c.Force { // the wait succeeds only once the risk to the quorum is over
+				dropWarnings(done)
+			}
+			return c.await(t, time.Now())
+		}
 	}
 	return c.change(t, fmt.Sprintf("/api/v1/cluster/nodes/%d/drain", c.Node), ops.NodeRequest{Force: c.Force, Reason: c.Reason}, after)
 }
+
+func dropWarnings(c *ops.Change) {
+	for i, sentence := range slices.Backward(c.EffectPhrases) {
+		if sentence.Is(phrase.KeyWarning) && i < len(c.Effect) {
+			c.Effect = slices.Delete(c.Effect, i, i+1)
+			c.EffectPhrases = slices.Delete(c.EffectPhrases, i, i+1)
+		}
+	}
+}
+
+// failureDetectionMax is how long a leader may take to notice that a coordinator has failed.
+const failureDetectionMax = 3 * time.Second
 
 // await returns when the node has no connections and payments left, and the quorum does not need it.
 func (c *nodeDrain) await(t *terminal, began time.Time) error {
@@ -85,6 +103,9 @@ func (c *nodeDrain) await(t *terminal, began time.Time) error {
 			progress = fmt.Sprintf("node %d: waiting until the other coordinators have a quorum without it", c.Node)
 			obstacle = fmt.Sprintf("%s The node stays drained: repeat the command to wait longer, or add --force to accept that payments stop", risk)
 		case left == nil:
+		case *left == 0 && c.dependsOnQuorum(m) && time.Since(began) < failureDetectionMax:
+			time.Sleep(scalePollEvery)
+			continue // also beyond a short --wait, because another coordinator may have failed just before the command
 		case *left == 0:
 			say("node %d has no connections and no payments left", c.Node)
 			return nil
@@ -100,6 +121,12 @@ func (c *nodeDrain) await(t *terminal, began time.Time) error {
 		}
 		time.Sleep(scalePollEvery)
 	}
+}
+
+// dependsOnQuorum reports whether the node may be stopped only if the other coordinators are up.
+func (c *nodeDrain) dependsOnQuorum(m *ops.Members) bool {
+	votes := slices.ContainsFunc(m.Nodes, func(n ops.Node) bool { return n.Node == c.Node && n.Voter })
+	return votes && m.Voters > 1 && !c.Force
 }
 
 func (c *nodeDrain) fetchMembers() (*ops.Members, error) {
