@@ -361,11 +361,7 @@ func (c *clusterRemove) number() (uint32, error) {
 	if peer.CheckAddr(c.Node) != nil {
 		return 0, usage("%.80q is neither a node's number nor an address like 10.0.0.3:7000; `netbank cluster status` shows both", c.Node)
 	}
-	var members ops.Members
-	text, err := c.call(http.MethodGet, "/api/v1/cluster", nil)
-	if err == nil {
-		err = decodeAnswer(text, &members)
-	}
+	members, err := c.fetchMembers()
 	if err != nil {
 		return 0, err
 	}
@@ -375,6 +371,15 @@ func (c *clusterRemove) number() (uint32, error) {
 		}
 	}
 	return 0, fmt.Errorf("no node of the cluster has the address %s; `netbank cluster status` lists them", c.Node)
+}
+
+func (o *operator) fetchMembers() (*ops.Members, error) {
+	text, err := o.call(http.MethodGet, "/api/v1/cluster", nil)
+	if err != nil {
+		return nil, err
+	}
+	m := new(ops.Members)
+	return m, decodeAnswer(text, m)
 }
 
 type clusterPromote struct {

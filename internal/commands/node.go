@@ -3,7 +3,6 @@ package commands
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -127,15 +126,6 @@ func (c *nodeDrain) await(t *terminal, began time.Time) error {
 func (c *nodeDrain) dependsOnQuorum(m *ops.Members) bool {
 	votes := slices.ContainsFunc(m.Nodes, func(n ops.Node) bool { return n.Node == c.Node && n.Voter })
 	return votes && m.Voters > 1 && !c.Force
-}
-
-func (c *nodeDrain) fetchMembers() (*ops.Members, error) {
-	text, err := c.call(http.MethodGet, "/api/v1/cluster", nil)
-	if err != nil {
-		return nil, err
-	}
-	m := new(ops.Members)
-	return m, decodeAnswer(text, m)
 }
 
 // left returns how many connections and payments the node has left; nil: not known yet.
