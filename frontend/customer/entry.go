@@ -134,7 +134,7 @@ func (c *Pages) showLockedOut(q *request) {
 }
 
 func (c *Pages) signIn(q *request) {
-	c.forgetOthersSession(q)
+	c.forgetOthersSession(q, trimmed(q.RequestCtx, "username"))
 	if !c.find(q) || !c.requireOpenPayment(q) {
 		return
 	}

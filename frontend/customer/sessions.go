@@ -80,21 +80,19 @@ func (c *Pages) showSession(q *request) {
 
 // forgetSession takes the session from a browser at which somebody else may be trying to sign in. Otherwise the page after a failure
 // would lead that person into it. Unlike a sign-out, this stops no confirmation that waits.
-func (c *Pages) forgetSession(q *request) {
-	_, err := c.openSession(q)
+func (c *Pages) forgetSession(q *request) { c.forgetOthersSession(q, "") }
+
+// forgetOthersSession is forgetSession, but leaves the session of the customer with this user name.
+func (c *Pages) forgetOthersSession(q *request, username string) {
+	present, err := c.openSession(q)
 	if err != nil && !errors.Is(err, session.ErrUnavailable) {
 		return // the first half of a double click may have set a new cookie
 	}
+	if present != nil && username != "" && strings.EqualFold(username, present.Username) {
+		return
+	}
 	q.Request.Header.SetCookie(c.sessionCookie, signedOut)
 	c.setCookie(q.RequestCtx, c.sessionCookie, signedOut, 0)
-}
-
-// forgetOthersSession calls forgetSession for a sign-in form, unless that names the customer who is signed in.
-func (c *Pages) forgetOthersSession(q *request) {
-	present, _ := c.openSession(q)
-	if present == nil || !strings.EqualFold(trimmed(q.RequestCtx, "username"), present.Username) {
-		c.forgetSession(q)
-	}
 }
 
 // signInPage shows the sign-in page for customers who come without a payment.
@@ -132,7 +130,7 @@ func (c *Pages) signInPage(q *request) {
 
 // signInWithoutPayment signs in a customer without a payment, and shows the list of payments.
 func (c *Pages) signInWithoutPayment(q *request) {
-	c.forgetOthersSession(q)
+	c.forgetOthersSession(q, trimmed(q.RequestCtx, "username"))
 	if q.forMandates() {
 		c.signInToRevoke(q)
 	} else if c.signsInEarly(q) || c.requireAdmission(q) {
