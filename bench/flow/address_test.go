@@ -33,6 +33,7 @@ func TestAURLWithoutAPortHasThatOfItsScheme(t *testing.T) {
 	}
 	f("https://pay.bank.example", "", "pay.bank.example:443")
 	f("http://pay.bank.example", "", "pay.bank.example:80")
+	f("https://pay.bank.example:", "", "pay.bank.example:443")
 	f("https://[::1]", "", "[::1]:443")
 	f("https://pay.bank.example:8443", "", "pay.bank.example:8443")
 	f("https://pay.bank.example", "127.0.0.2:8080", "127.0.0.2:8080")

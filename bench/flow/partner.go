@@ -64,11 +64,8 @@ func (o Options) client(server *url.URL, config *tls.Config) *fasthttp.HostClien
 	if o.Dialer == nil {
 		o.Dialer = &net.Dialer{Timeout: o.Timeout}
 	}
-	portOfScheme := "80"
-	if server.Scheme == "https" {
-		portOfScheme = "443"
-	}
-	address := net.JoinHostPort(server.Hostname(), cmp.Or(server.Port(), portOfScheme))
+	host := strings.TrimSuffix(server.Host, ":") // a URL may have an empty port
+	address := fasthttp.AddMissingPort(host, server.Scheme == "https")
 	return &fasthttp.HostClient{
 		Addr: address, IsTLS: config != nil, TLSConfig: config, MaxConns: o.Conns, MaxConnWaitTimeout: o.Timeout,
 		ReadTimeout: o.Timeout, WriteTimeout: o.Timeout, MaxIdleConnDuration: o.Idle, MaxResponseBodySize: cmp.Or(o.BodyMax, BodyMax),
