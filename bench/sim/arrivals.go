@@ -43,6 +43,11 @@ func (s *Scenario) arrivals(seed uint64) ([streams][]time.Duration, error) {
 			all[i] = append(all[i], at)
 		}
 	}
+	if debits := all[firstPartner]; s.evenDebits {
+		for i := range debits {
+			debits[i] = s.Length * time.Duration(i) / time.Duration(len(debits))
+		}
+	}
 	return all, nil
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"time"
 
 	"netbank/bench/load"
@@ -89,8 +90,9 @@ func (r *run) openLine() {
 		shares := &r.ranks.shares
 		shares[gate.Express] = 1 - gate.RedirectShareMin - shares[gate.SignIn]
 		if r.sizing != nil {
-			r.line.room.SetRedirectShare(installedRedirectShare)
-			shares[gate.Express] = 1 - installedRedirectShare
+			redirectShare := cmp.Or(r.s.redirectShare, installedRedirectShare)
+			r.line.room.SetRedirectShare(redirectShare)
+			shares[gate.Express] = 1 - redirectShare
 		}
 		g.SetShares(r.now, *shares, nil, nil)
 	}

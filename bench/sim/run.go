@@ -95,7 +95,7 @@ type run struct {
 	calls     []call
 	freeCalls []int32
 	jobs      []int32 // job of the station, less 1 -> call
-	delay     time.Duration
+	weather   Weather // the present one
 	tick      time.Duration
 	ids       []congestion.ID
 	out       []gate.Decision
@@ -114,6 +114,9 @@ type run struct {
 	ranks  precedence
 	rush   rushCounts
 	result Result
+
+	refusedDebits int             // tries
+	confirmTimes  []time.Duration // from each click to the core's answer
 }
 
 // Play runs a scenario once under each policy. The same scenario, policy and seed give the same result.
@@ -431,6 +434,9 @@ func (r *run) follow(out []gate.Decision) {
 			continue
 		}
 		r.result.Refusals[d.Reason]++
+		if c.op == Express {
+			r.refusedDebits++
+		}
 		r.ranks.refuses(r.now, class, d.Reason, r.timeLimit(c.op)+c.still-(r.now-c.asked), c.weight)
 		e := event{at: back, kind: refused, at32: c.customer, ticket: c.ticket, retry: d.RetryAfter}
 		r.events.push(e)
@@ -472,17 +478,25 @@ func (r *run) enter(i int32, ticket gate.Ticket) {
 
 // worked handles the end of a call's work in the core; the answer is now on its way.
 func (r *run) worked(i int32) {
-	if r.delay > 0 {
-		r.events.add(r.now+r.delay, answered, i, 0)
+	delay := r.weather.Delay
+	if delay <= 0 {
+		r.answered(i)
 		return
 	}
-	r.answered(i)
+	if r.weather.jitter > 0 {
+		r.rng.reseed(r.seed, uint64(r.calls[i].ticket), 1<<20)
+		delay = load.Lognormal(&r.rng, delay, r.weather.jitter)
+	}
+	r.events.add(r.now+delay, answered, i, 0)
 }
 
 func (r *run) answered(i int32) {
 	c := &r.calls[i]
 	c.state, c.elapsed = settled, r.now-c.entered
 	r.events.add(r.now+r.s.Nodes[c.node], settles, i, c.ticket)
+	if c.op == Confirm {
+		r.confirmTimes = append(r.confirmTimes, r.now-c.asked)
+	}
 	if r.s.rush != nil {
 		r.paid(r.now - c.asked)
 	}
@@ -618,7 +632,7 @@ func (r *run) loses(i int32, ticket gate.Ticket) {
 }
 
 func (r *run) turn(w Weather) {
-	r.delay = w.Delay
+	r.weather = w
 	if r.station.SetCapacity(r.now, w.Capacity) != nil || w.Model != nil && r.station.SetModel(r.now, *w.Model) != nil {
 		r.result.Violations++ // cannot happen: check has validated the weather
 	}

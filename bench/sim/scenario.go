@@ -47,8 +47,11 @@ type Scenario struct {
 	// Misweighed multiplies the weights that the gate is told; 0 counts as 1.
 	Misweighed [Operations]float64
 
-	rush       *rush // see Rushes
-	bankDebits bool  // express debits have the time limits of a real bank
+	rush          *rush   // see Rushes
+	bankDebits    bool    // express debits have the time limits of a real bank
+	equalDebits   bool    // an express debit is as much work as a confirmation
+	evenDebits    bool    // the first partner sends its debits at equal intervals
+	redirectShare float64 // under the policy Installed; 0 counts as a node's default
 }
 
 // Weather is a change of the core or of the network before it. It holds until the next one.
@@ -57,6 +60,8 @@ type Weather struct {
 	Capacity float64 // factor on the core's speed
 	Model    *congestion.Model
 	Delay    time.Duration // extra time that every answer takes on its way back
+
+	jitter float64 // coefficient of variation of Delay
 }
 
 // Surge multiplies the arrivals for a while.
@@ -171,6 +176,9 @@ func (s *Scenario) check() error {
 func (s *Scenario) demand(o Operation) float64 {
 	if s.Free[o] {
 		return 0
+	}
+	if o == Express && s.equalDebits {
+		o = Confirm
 	}
 	return o.terms().demand.Seconds() * s.Scale
 }
