@@ -99,13 +99,16 @@ type channel struct {
 	attempts []attempt
 }
 
-// byChannel separates the attempts, and lets each begin at its customer's turn. The wait in line is judged by judgeSale.
+// byChannel separates the attempts, and takes out the wait in line, which judgeSale judges. Each begins at its customer's turn,
+// unless it has spent more time before the line than after it. A fault would otherwise be blamed for as long as the line lasts.
 func byChannel(attempts []attempt) (debits, pages channel) {
 	debits.name = "debits"
 	pages.name = "payments on the pages"
 	for _, a := range attempts {
-		a.at += a.waited
 		a.took -= a.waited
+		if afterLine := a.took - a.beforeLine; afterLine >= a.beforeLine {
+			a.at += a.waited
+		}
 		if a.kind == plainDebit {
 			debits.attempts = append(debits.attempts, a)
 		} else {

@@ -73,11 +73,11 @@ func (t *trial) sendCustomers(ctx context.Context, length time.Duration) error {
 
 // payOnPages returns the payer whose customers sign in with a password, and confirm with an authenticator's code.
 func (t *trial) payOnPages(partner []*flow.Partner) payer {
-	return func(ctx context.Context, via int) (paid bool, waited time.Duration) {
+	return func(ctx context.Context, via int) (paid bool, waited lineWait) {
 		order := flow.Order{EndToEndID: "order", Amount: "1.00", Currency: "CNY", CreditorAccount: shopAccount, CreditorName: shopName}
 		created, err := partner[via].Create(&order, t.newKey())
 		if err != nil || created.Link == "" {
-			return false, 0
+			return false, lineWait{}
 		}
 		browser, address, waited := t.awaitTurn(ctx, via, created.Link)
 		if browser == nil {

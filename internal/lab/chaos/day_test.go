@@ -50,6 +50,18 @@ func TestAPaymentOnThePagesIsJudgedFromItsTurn(t *testing.T) {
 	}
 }
 
+func TestALatePaymentCountsWhenItLostMostOfItsTime(t *testing.T) {
+	f := func(beforeLine, afterLine, wantAt time.Duration) {
+		t.Helper()
+		_, pages := byChannel([]attempt{{kind: shopPayment, settled: true, beforeLine: beforeLine, waited: time.Minute, took: beforeLine + time.Minute + afterLine}})
+		if a := pages.attempts[0]; a.at != wantAt || a.inTime() {
+			t.Errorf("%v before the line and %v after it: %+v", beforeLine, afterLine, a)
+		}
+	}
+	f(7*time.Second, time.Second, 0)
+	f(time.Second, 7*time.Second, time.Minute)
+}
+
 func TestADayFailsWithoutALine_OrIfTheHospitalWaitsInIt(t *testing.T) {
 	begins, _ := planSale(time.Hour)
 	f := func(shopWait, hospitalWait time.Duration, passes bool) {

@@ -27,12 +27,13 @@ const (
 
 // attempt is one new payment.
 type attempt struct {
-	kind      paymentKind
-	at        time.Duration // since the fault began
-	took      time.Duration
-	waited    time.Duration // in line; it is a part of took
-	settled   bool
-	noneReady bool // so it was not sent
+	kind       paymentKind
+	at         time.Duration // since the fault began
+	took       time.Duration
+	waited     time.Duration // in line; it is a part of took
+	beforeLine time.Duration // another part, if the customer has waited
+	settled    bool
+	noneReady  bool // so it was not sent
 }
 
 func (a attempt) inTime() bool { return a.settled && a.took <= paymentTimeMax }

@@ -74,8 +74,14 @@ func (t *trial) probe(ctx context.Context, n *sickNode) {
 	}
 }
 
-// payer makes one payment, which it begins at a node. It returns how long the customer has waited in line.
-type payer func(ctx context.Context, via int) (paid bool, waited time.Duration)
+// lineWait is a customer's time in line. The zero value is none.
+type lineWait struct {
+	from   time.Duration // like attempt.at
+	length time.Duration
+}
+
+// payer makes one payment, which it begins at a node.
+type payer func(ctx context.Context, via int) (paid bool, waited lineWait)
 
 // offer begins payments at a steady rate, at the ready nodes in turn. None is tried again, which would hide a failure.
 func (t *trial) offer(ctx context.Context, until time.Duration, rate int, kind paymentKind, pay payer) {
@@ -101,7 +107,10 @@ func (t *trial) offer(ctx context.Context, until time.Duration, rate int, kind p
 		}
 		places <- struct{}{}
 		all.Go(func() {
-			a.settled, a.waited = pay(ctx, ready[i%len(ready)].number-1)
+			paid, waited := pay(ctx, ready[i%len(ready)].number-1)
+			a.settled = paid
+			a.waited = waited.length
+			a.beforeLine = max(waited.from-a.at, 0)
 			t.record(a)
 			<-places
 		})
@@ -121,13 +130,13 @@ func (t *trial) record(a attempt) {
 
 func (t *trial) newKey() string { return fmt.Sprintf("%s-%d", t.load.name, t.load.begun.Add(1)) }
 
-func (t *trial) debitAny(ctx context.Context, via int) (paid bool, waited time.Duration) {
-	return t.debitSettles(ctx, via, t.mandates[t.load.rng.IntN(len(t.mandates))]), 0
+func (t *trial) debitAny(ctx context.Context, via int) (paid bool, waited lineWait) {
+	return t.debitSettles(ctx, via, t.mandates[t.load.rng.IntN(len(t.mandates))]), lineWait{}
 }
 
-func (t *trial) linkAndDebit(ctx context.Context, via int) (paid bool, waited time.Duration) {
+func (t *trial) linkAndDebit(ctx context.Context, via int) (paid bool, waited lineWait) {
 	mandate, waited := t.link(ctx, via)
-	if ready := t.readyNodes(); waited > 0 && len(ready) > 0 { // the first node may have failed meanwhile
+	if ready := t.readyNodes(); waited.length > 0 && len(ready) > 0 { // the first node may have failed meanwhile
 		via = ready[via%len(ready)].number - 1
 	}
 	return t.debitSettles(ctx, via, mandate), waited
@@ -138,10 +147,10 @@ func (t *trial) debitSettles(ctx context.Context, via int, mandate string) bool 
 }
 
 // link returns the mandate of a further customer; "": it has failed.
-func (t *trial) link(ctx context.Context, via int) (mandate string, waited time.Duration) {
+func (t *trial) link(ctx context.Context, via int) (mandate string, waited lineWait) {
 	m, err := t.load.endpoints[via].partner.CreateMandate(mandateTerms(generousLimit, false), t.newKey())
 	if err != nil || m.Link == "" {
-		return "", 0
+		return "", lineWait{}
 	}
 	browser, address, waited := t.awaitTurn(ctx, via, m.Link)
 	if browser == nil {
@@ -156,7 +165,7 @@ func (t *trial) link(ctx context.Context, via int) (mandate string, waited time.
 
 // awaitTurn opens a link, and follows the waiting page as long as it is shown. Like that page behind a balancer, it goes on at any
 // ready node, also after a failed poll. It returns a customer, or nil if the link did not open, and the link at the last node.
-func (t *trial) awaitTurn(ctx context.Context, via int, link string) (browser *flow.Customer, address string, waited time.Duration) {
+func (t *trial) awaitTurn(ctx context.Context, via int, link string) (browser *flow.Customer, address string, waited lineWait) {
 	came := time.Now()
 	next := link
 	for looks := 0; time.Since(came) < lineTimeMax; looks++ {
@@ -165,7 +174,7 @@ func (t *trial) awaitTurn(ctx context.Context, via int, link string) (browser *f
 		pause := time.Second
 		switch {
 		case err != nil && looks == 0:
-			return nil, "", 0
+			return nil, "", lineWait{}
 		case err != nil:
 		case leadsTo(page.Again, "wait"):
 			next = page.Again
@@ -178,7 +187,7 @@ func (t *trial) awaitTurn(ctx context.Context, via int, link string) (browser *f
 		if !harness.Sleep(ctx, pause) {
 			break
 		}
-		waited = time.Since(came)
+		waited = lineWait{from: came.Sub(t.began), length: time.Since(came)}
 		if ready := t.readyNodes(); len(ready) > 0 {
 			via = ready[t.load.rng.IntN(len(ready))].number - 1
 		}
