@@ -204,8 +204,9 @@ func (r *Room) closeOrOpen(waiting int, overloaded bool) {
 // the earlier leader expected of the line, or the zero Pace if that is not known. It stands in for a CoreProfile if
 // there is none.
 //
-// Since a new leader does not know who is inside, it assumes as many as the sustainable rate would
-// have brought. Until it knows a pace of its own, people are told what they were told before.
+// What that pace leaves of the capacity is taken to be used by debits, until they are measured. Since a new leader does not
+// know who is inside, it assumes as many as the sustainable rate would have brought. Until it knows a pace of its own, people
+// are told what they were told before.
 func (r *Room) Close(was Pace) {
 	if !r.capacity.known && validRate(was.PerSecond) && r.sustainableRate > 0 {
 		r.SetCoreProfile(CoreProfile{PerSecond: r.capacity.perSecond * was.PerSecond / r.sustainableRate})
@@ -213,6 +214,10 @@ func (r *Room) Close(was Pace) {
 	}
 	if validRate(was.PerSecond) && !was.Guessed {
 		r.provider.resume(was.PerSecond)
+	}
+	if validRate(was.PerSecond) && was.PerSecond < r.sustainableRate {
+		r.otherWork.perSecond = r.capacity.planned() * (1 - was.PerSecond/r.sustainableRate)
+		r.sustainableRate = was.PerSecond
 	}
 	r.typing.assumeSteady(r.sustainableRate)
 	r.capacity.markSaturated(r.typing.mean)

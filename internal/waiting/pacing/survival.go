@@ -25,6 +25,8 @@ type survivalCurve struct {
 	// first expected to do so later; if false, never.
 	expectsLate bool
 
+	measuredFrom int64 // The clock second of the oldest cohort that is measured.
+
 	second     int64            // The clock second of the newest cohort.
 	began      [cohorts]float64 // By cohort: people who began in its second.
 	unfinished [cohorts]float64 // By cohort: people who have not completed yet.
@@ -64,11 +66,13 @@ func (c *survivalCurve) begin(n float64) {
 	c.unfinished[cohort(c.second)] += n
 }
 
-// assumeSteady sets how many people have begun each second, and that as many of them have completed as usual.
+// assumeSteady sets how many people have begun each second, and that as many of them have completed as usual. These people are
+// not measured: if fewer have really begun, all would seem to take very long, or to leave.
 func (c *survivalCurve) assumeSteady(perSecond float64) {
+	c.measuredFrom = c.second
 	for age, survival := range c.survival {
 		i := cohort(c.second - int64(age))
-		c.began[i] = perSecond
+		c.began[i] = 0
 		c.unfinished[i] = perSecond * (survival + c.dropout())
 	}
 }
@@ -78,9 +82,14 @@ func (c *survivalCurve) dropout() float64 { return max(1-c.completion, 0.003) }
 
 // complete counts a person who has completed, and when that person began.
 func (c *survivalCurve) complete(began Time) {
-	if age := c.second - int64(math.Floor(began.Seconds())); age >= 0 && age < cohorts {
+	second := int64(math.Floor(began.Seconds()))
+	age := c.second - second
+	if age < 0 || age >= cohorts {
+		return
+	}
+	c.unfinished[cohort(second)]--
+	if second >= c.measuredFrom {
 		c.completed[age]++
-		c.unfinished[cohort(c.second-age)]--
 	}
 }
 
