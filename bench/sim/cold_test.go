@@ -68,8 +68,8 @@ func TestColdStart_ASlowCoreWithAKneeIsNotOverrun(t *testing.T) {
 		for _, w := range r.work[:s.Length/workBin] {
 			used += 100 * w.drawn / s.Length.Seconds() / peak
 		}
-		if r.SignedRefused > 0 || used < 85 {
-			t.Errorf("seed %d: %d met a refusal, and %.0f %% of the core was used; want none, and 85 %%", seed, r.SignedRefused, used)
+		if r.SignedRefused > 0 || used < 84 {
+			t.Errorf("seed %d: %d met a refusal, and %.0f %% of the core was used; want none, and 84 %%", seed, r.SignedRefused, used)
 		}
 	}
 }

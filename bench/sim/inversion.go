@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"math"
 	"time"
 
 	"netbank/cluster/gate"
@@ -8,28 +9,30 @@ import (
 
 // precedence checks from outside, only from the decisions, whether work starts before more important work. A start is
 // an inversion if at that moment a call of a better class waits for a seat, or is refused although it could still have
-// been answered in time. An inversion is explained if the guaranteed share of the started class asks for it:
-//
-//   - the class holds fewer whole seats than its share of the limit, or
-//   - what the class starts beyond those is, over any period, at most its share of all started work plus about one debit.
-//     This makes up for rounding to whole seats: 5 % of 16 seats is none.
+// been answered in time. An inversion is explained if the guaranteed share of the started class asks for it: over any
+// period, it overtakes with at most its share of all started work, plus what it could save before.
 type precedence struct {
-	shares  [gate.Classes]float64
-	waiting [gate.Classes]int
-	refused [gate.Classes]time.Duration // time of the last refusal of a call with enough time left; -1: none
-	spare   [gate.Classes]float64       // debits that a class may still start by the second rule
-	perWork float64                     // mean time in the core, ns per unit of weight: about the last hundred answers
+	shares    [gate.Classes]float64
+	waiting   [gate.Classes]int
+	refused   [gate.Classes]time.Duration // time of the last refusal of a call with enough time left; -1: none
+	spare     [gate.Classes]float64       // debits with which a class may still overtake
+	recent    float64                     // debits started in about the last savedFor
+	lastStart time.Duration
+	perWork   float64 // mean time in the core, ns per unit of weight: about the last hundred answers
 }
 
 const (
-	spareMax   = 1.0 // debits
+	// A class can save its share of the work of savedFor, or of savedWorkMin debits, and at least one debit.
+	savedFor     = 3 * time.Second
+	savedWorkMin = 48
+
 	answerGain = 0.01
 )
 
 func newPrecedence() precedence {
 	p := precedence{shares: gate.Default().Shares}
 	for class := range p.refused {
-		p.refused[class], p.spare[class] = -1, spareMax
+		p.refused[class] = -1
 	}
 	return p
 }
@@ -50,22 +53,21 @@ func (p *precedence) refuses(now time.Duration, class gate.Class, reason gate.Re
 	}
 }
 
-// starts records a start, before its class holds the seat. It reports whether the start is an inversion, and whether a
+// starts records a start. It reports whether the start is an inversion, and whether a
 // guaranteed share explains it.
-func (p *precedence) starts(now time.Duration, class gate.Class, weight float64, held, limit int) (inversion, explained bool) {
+func (p *precedence) starts(now time.Duration, class gate.Class, weight float64) (inversion, explained bool) {
 	for better := range class {
 		inversion = inversion || p.waiting[better] > 0 || p.refused[better] == now
 	}
-	share := p.shares[class]
-	explained = inversion && share > 0 && held < int(share*float64(limit))
-	if inversion && !explained && share > 0 && p.spare[class] > 0 {
-		explained = true
+	explained = inversion && p.spare[class] > 0
+	if explained {
 		p.spare[class] -= weight
 	}
+	p.recent = weight + p.recent*math.Exp(-float64(now-p.lastStart)/float64(savedFor))
+	p.lastStart = now
 	for c, share := range p.shares {
-		if p.spare[c] < spareMax {
-			p.spare[c] += share * weight
-		}
+		most := max(share*max(p.recent, savedWorkMin), 1)
+		p.spare[c] = min(p.spare[c], most) + share*weight
 	}
 	return inversion, explained
 }

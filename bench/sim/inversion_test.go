@@ -53,31 +53,45 @@ func TestInversions_AreFoundWithOneQueueForAllClasses(t *testing.T) {
 }
 
 func TestInversions_ExcludeStartsOfGuaranteedShares(t *testing.T) {
-	f := func(what string, class gate.Class, held, limit int, inversion, explained bool, before func(*precedence)) {
+	f := func(what string, class gate.Class, inversion, explained bool, before func(*precedence)) {
 		t.Helper()
 		p := newPrecedence()
 		before(&p)
-		if i, e := p.starts(time.Second, class, 1, held, limit); i != inversion || e != explained {
+		if i, e := p.starts(time.Second, class, 1); i != inversion || e != explained {
 			t.Errorf("%s: inversion %v, explained %v", what, i, e)
 		}
 	}
 	waits := func(p *precedence) { p.waiting[gate.Confirm] = 1 }
-	spent := func(p *precedence) { waits(p); p.spare = [gate.Classes]float64{} }
-	f("nobody waits", gate.Inquiry, 9, 64, false, false, func(*precedence) {})
-	f("an equal waits", gate.Confirm, 9, 64, false, false, waits)
-	f("a class without a share", gate.Inquiry, 0, 64, true, false, waits)
-	f("five of six whole seats", gate.Express, 5, 64, true, true, spent)
-	f("six of six", gate.Express, 6, 64, true, false, spent)
-	f("what rounding took away", gate.Express, 6, 64, true, true, waits)
-	f("refused at this moment, with time enough", gate.Inquiry, 0, 64, true, false, func(p *precedence) {
+	// Debits have a tenth. Confirmations start at even intervals, and then debits overtake.
+	after := func(confirmations int, lasting time.Duration, debits int) func(*precedence) {
+		return func(p *precedence) {
+			p.lastStart = -lasting
+			for i := range time.Duration(confirmations) {
+				p.starts(lasting*(i+1)/time.Duration(confirmations)-lasting, gate.Confirm, 1)
+			}
+			waits(p)
+			for range debits {
+				p.starts(0, gate.Express, 1)
+			}
+		}
+	}
+	f("nobody waits", gate.Inquiry, false, false, func(*precedence) {})
+	f("an equal waits", gate.Confirm, false, false, waits)
+	f("a class without a share", gate.Inquiry, true, false, waits)
+	f("nothing is saved", gate.Express, true, false, waits)
+	f("within three seconds' share", gate.Express, true, true, after(6000, time.Minute, 25))
+	f("beyond it", gate.Express, true, false, after(6000, time.Minute, 40))
+	f("within the least savings of a small core", gate.Express, true, true, after(60, time.Minute, 4))
+	f("beyond them", gate.Express, true, false, after(60, time.Minute, 7))
+	f("refused at this moment, with time enough", gate.Inquiry, true, false, func(p *precedence) {
 		p.answered(50*time.Millisecond, 1)
 		p.refuses(time.Second, gate.Confirm, gate.TooLate, 60*time.Millisecond, 1)
 	})
-	f("refused, and it was too late", gate.Inquiry, 0, 64, false, false, func(p *precedence) {
+	f("refused, and it was too late", gate.Inquiry, false, false, func(p *precedence) {
 		p.answered(50*time.Millisecond, 1)
 		p.refuses(time.Second, gate.Confirm, gate.TooLate, 40*time.Millisecond, 1)
 	})
-	f("refused a moment before", gate.Inquiry, 0, 64, false, false, func(p *precedence) {
+	f("refused a moment before", gate.Inquiry, false, false, func(p *precedence) {
 		p.refuses(time.Second-1, gate.Confirm, gate.QueueFull, time.Second, 1)
 	})
 }

@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"testing"
 	"time"
 
 	"netbank/core-adapter/simulated/congestion"
@@ -75,5 +76,93 @@ func mixedLoads() []Scenario {
 		overstated("debits-narrow-stated-1_5", narrow(), 1.5),
 		overstated("debits-narrow-stated-3", narrow(), 3),
 		overstated("debits-convoying-stated-1_5", convoying(), 1.5),
+	}
+}
+
+// refusedPercent plays a scenario with some seeds, and returns how many of the debits from a time on were refused.
+func refusedPercent(t *testing.T, s Scenario, from time.Duration) float64 {
+	t.Helper()
+	var refused, sent float64
+	for _, seed := range tuningSeeds(4) {
+		r, err := prepare(s, Installed(), seed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.goOn(from)
+		r.refusedDebits = 0
+		r.result.Tries[Express] = 0
+		r.goOn(s.Length - from)
+		refused += float64(r.refusedDebits)
+		sent += float64(r.result.Tries[Express])
+	}
+	t.Logf("%s: %.0f of %.0f debits were refused", s.Name, refused, sent)
+	return 100 * refused / sent
+}
+
+func TestShares_DebitsGetTheirShareBesideASale_AndNoMore(t *testing.T) {
+	t.Parallel()
+	f := func(name string, core congestion.Model, capacity, part, least, most float64) {
+		t.Helper()
+		if refused := refusedPercent(t, besideSale(name, core, capacity, part), changeAt); refused < least || refused > most {
+			t.Errorf("%s: %.2f %% were refused, want %v to %v", name, refused, least, most)
+		}
+	}
+	f("two servers", twoServers(), mixedCapacity, 0.8, 0, 0.1)
+	f("narrow", narrow(), mixedCapacity, 0.8, 0, 0.1)
+	f("calls of over a second", convoying(), mixedCapacity, 0.8, 0, 0.1)
+	f("six a second", twoServers(), 6, 0.8, 0, 0.1)
+	f("twice their share", twoServers(), mixedCapacity, 2, 45, 55)
+}
+
+func TestShares_ASmallPartnerGetsThroughASaleByDebits(t *testing.T) {
+	t.Parallel()
+	const small, debits, seeds = firstPartner + 1, 30, 4
+	for _, core := range []congestion.Model{twoServers(), pool(), narrow()} {
+		s := mixed("flood", core, 6, 30, 0.001)
+		s.Length = 45 * time.Second
+		settled := uint64(0)
+		for _, seed := range tuningSeeds(seeds) {
+			r, err := prepare(s, Installed(), seed)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i := range time.Duration(debits) {
+				r.arrivals[small] = append(r.arrivals[small], (2+i)*time.Second)
+			}
+			r.expect(small)
+			r.loop()
+			settled += r.result.Outcomes[small][Completed]
+		}
+		t.Logf("%+v: %d of %d settled", core, settled, seeds*debits)
+		if settled < seeds*(debits-1) {
+			t.Errorf("%+v: want all but one in a run", core)
+		}
+	}
+}
+
+func TestDelay_ThreeQuartersOfTheCapacityGetThrough(t *testing.T) {
+	t.Parallel()
+	f := func(name string, core congestion.Model, most float64) {
+		t.Helper()
+		s := mixed(name, core, mixedCapacity, 0.75*mixedCapacity, 0.001, delayed(2*time.Second))
+		if refused := refusedPercent(t, s, changeAt+10*time.Second); refused > most {
+			t.Errorf("%s: %.1f %% were refused, want at most %v", name, refused, most)
+		}
+	}
+	f("two servers", twoServers(), 1)
+	f("convoying", convoying(), 1)
+	f("narrow", narrow(), 5) // it collapses now and then
+}
+
+func TestNewLeader_DoesNotCallTooManyBesideDebits(t *testing.T) {
+	t.Parallel()
+	for _, s := range []Scenario{hardDay("no typing", 31), besideSale("people", pool(), mixedCapacity, 0.8)} {
+		s.Changes = []Change{{2 * changeAt, time.Second}, {3 * changeAt, time.Second}, {4 * changeAt, time.Second}}
+		for _, seed := range sample(1, tuningSeeds(4)...) {
+			r := finished(t, s, Installed(), seed)
+			if p99 := percentile(r.confirmTimes, 99); p99 > 5*time.Second {
+				t.Errorf("%s, seed %d: one confirmation in a hundred took over %v", s.Name, seed, p99)
+			}
+		}
 	}
 }

@@ -321,8 +321,7 @@ func (r *run) close() {
 // seatCount counts the seats independently, to check that the admission keeps to its limit. A seat is taken from the
 // grant until the leader hears of the answer, or until the core limit.
 type seatCount struct {
-	inside   map[gate.Ticket]gate.Class
-	of       [gate.Classes]int
+	inside   map[gate.Ticket]bool
 	order    []grant
 	timeouts int
 }
@@ -332,26 +331,20 @@ type grant struct {
 	at     time.Duration
 }
 
-func (s *seatCount) begin(t gate.Ticket, class gate.Class, now time.Duration) {
+func (s *seatCount) begin(t gate.Ticket, now time.Duration) {
 	if s.inside == nil {
-		s.inside = make(map[gate.Ticket]gate.Class)
+		s.inside = make(map[gate.Ticket]bool)
 	}
-	s.inside[t] = class
-	s.of[class]++
+	s.inside[t] = true
 	s.order = append(s.order, grant{t, now})
 }
 
-func (s *seatCount) end(t gate.Ticket) {
-	if class, ok := s.inside[t]; ok {
-		delete(s.inside, t)
-		s.of[class]--
-	}
-}
+func (s *seatCount) end(t gate.Ticket) { delete(s.inside, t) }
 
 // expire ends the calls that have had no answer within the core limit.
 func (s *seatCount) expire(now time.Duration) {
 	for len(s.order) > 0 && s.order[0].at+coreLimit <= now {
-		if _, ok := s.inside[s.order[0].ticket]; ok {
+		if s.inside[s.order[0].ticket] {
 			s.timeouts++
 		}
 		s.end(s.order[0].ticket)

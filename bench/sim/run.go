@@ -429,8 +429,8 @@ func (r *run) follow(out []gate.Decision) {
 			}
 			c.state, c.granted = going, r.now
 			r.events.add(back, granted, i, c.ticket)
-			r.overtakes(class, c.weight, limit)
-			r.seats.begin(d.Ticket, class, r.now)
+			r.overtakes(class, c.weight)
+			r.seats.begin(d.Ticket, r.now)
 			continue
 		}
 		r.result.Refusals[d.Reason]++
@@ -448,9 +448,8 @@ func (r *run) follow(out []gate.Decision) {
 }
 
 // overtakes counts a start that comes before more important work.
-func (r *run) overtakes(class gate.Class, weight float64, limit int) {
-	r.seats.expire(r.now)
-	switch inversion, explained := r.ranks.starts(r.now, class, weight, r.seats.of[class], limit); {
+func (r *run) overtakes(class gate.Class, weight float64) {
+	switch inversion, explained := r.ranks.starts(r.now, class, weight); {
 	case explained:
 		r.result.Shared++
 	case inversion:

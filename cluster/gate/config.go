@@ -47,8 +47,8 @@ type Config struct {
 	// then its seat is free again. Up to 10 minutes, default 10 s. If a grant may be used some time after it was given,
 	// add that time.
 	CoreLimit time.Duration
-	// Shares are the parts of the seats that each class is guaranteed while it has work: 0 to 1 each, together at most
-	// 0.9. Idle shares are lent. Default: Express 0.10, SignIn 0.05. All zero means the default.
+	// Shares are the parts of the started work that each class is guaranteed: 0 to 1 each, together at most 0.9. Idle shares
+	// are lent, and can be saved up for some seconds. Default: Express 0.10, SignIn 0.05. All zero means the default.
 	Shares [Classes]float64
 	// PartnerWeights divide a class among its partners, in proportion: 0.01 to 100 each. A partner that is not listed
 	// has weight 1. At most 4096 entries.

@@ -29,9 +29,12 @@ type entry struct {
 	class Class
 	tier  uint8
 	place place
+	// Waiting: the call is not refused for the time that it would take in the core. See covered and hasTurn.
+	untimed bool
 	// Inside: the call's silence says nothing about the core, because it is a call of Resolve or was granted by an
 	// earlier leader.
 	apart    bool
+	overdue  bool   // inside: see judgeOverdue
 	declined bool   // see NoteDecline
 	stall    uint32 // inside: number of the stall in which the call was started as a probe; 0 if in none
 	window   uint32 // inside: number of the probe window of the search in which the call was started; 0 if in none

@@ -41,10 +41,12 @@ type observer struct {
 	limit   int // the result of both
 	shares  [Classes]float64
 	breaker bool
+	delay   time.Duration // of all answers
 	out     []Decision
 
-	// Debits that a class may still start before better work, beyond its whole seats. It saves until it has one.
-	spare [Classes]float64
+	spare     [Classes]float64 // debits that a class may still start before better work
+	recent    float64          // work started in about the last three seconds
+	lastStart Time
 	// For each tier: the turns that others have had in a row while it waited, and those until it may overtake again.
 	passed, rest [Classes][Tiers]int
 }
@@ -65,7 +67,7 @@ func observe(t judge, c Config) *observer {
 		t.Fatal(err)
 	}
 	c = c.withDefaults()
-	return &observer{t: t, g: New(c), known: map[Ticket]*watched{}, wished: c.Limit, ceiling: c.Ceiling, limit: c.Limit, shares: c.Shares, spare: [Classes]float64{1, 1, 1, 1, 1}}
+	return &observer{t: t, g: New(c), known: map[Ticket]*watched{}, wished: c.Limit, ceiling: c.Ceiling, limit: c.Limit, shares: c.Shares}
 }
 
 // event first advances the time on its own, so that any later decision is due to the event itself.
@@ -272,28 +274,24 @@ func (o *observer) judgeTiers(w *watched, waits [Tiers]bool) {
 	}
 }
 
-// judgeInversion checks that work overtakes a better class only for its guaranteed share. The share counts as whole
-// seats, or as a part of all the work started over any period, plus one debit and its part of one call.
+// judgeInversion checks that work overtakes a better class only for its guaranteed share. That is a part of all the work
+// started over any period, plus its part of one call, plus what it could save before: its share of the recent work, or of 48
+// debits, and at least one debit.
 func (o *observer) judgeInversion(w *watched, inversion bool) {
-	share := o.shares[w.Class]
 	weight := min(max(w.Weight, WeightMin), WeightMax)
 	if inversion {
-		held := 0
-		for _, v := range o.known {
-			if v.fate == started && v.Class == w.Class {
-				held++
-			}
+		if share := o.shares[w.Class]; share == 0 || o.spare[w.Class] <= 0 {
+			o.t.Fatalf("StrictPriority: ticket %d of class %v starts before a better one; %.2f debits are beyond its share of %v",
+				w.Ticket, w.Class, -o.spare[w.Class], share)
 		}
-		if held >= int(share*float64(o.g.seats())) {
-			if share == 0 || o.spare[w.Class] <= 0 {
-				o.t.Fatalf("StrictPriority: ticket %d of class %v starts before a better one; %d of its class are inside, and %.2f debits are beyond its share of %v",
-					w.Ticket, w.Class, held, -o.spare[w.Class], share)
-			}
-			o.spare[w.Class] -= weight
-		}
+		o.spare[w.Class] -= weight
 	}
+	o.recent = weight + o.recent*math.Exp(-(o.now-o.lastStart).Seconds()/3)
+	o.lastStart = o.now
 	for c, share := range o.shares {
-		o.spare[c] = max(o.spare[c], min(o.spare[c], 1)+share*weight)
+		if share > 0 {
+			o.spare[c] = min(o.spare[c], max(share*o.recent, share*48, 1)) + share*weight
+		}
 	}
 }
 
@@ -416,7 +414,7 @@ func step(t *rapid.T, o *observer, now Time, ticket *Ticket) {
 		o.offer(now, anyOffer(t, *ticket))
 	case kind < 14:
 		if ts := with(started); len(ts) > 0 {
-			elapsed := time.Duration(rapid.IntRange(-1, 500).Draw(t, "elapsed")) * time.Millisecond
+			elapsed := o.delay + time.Duration(rapid.IntRange(-1, 500).Draw(t, "elapsed"))*time.Millisecond
 			o.answer(now, rapid.SampledFrom(ts).Draw(t, "answered"), elapsed)
 		}
 	case kind == 14:
@@ -472,6 +470,7 @@ func step(t *rapid.T, o *observer, now Time, ticket *Ticket) {
 func TestSeatsAreExact_RefusedMeansNotCharged_EverythingIsBounded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := observe(t, anyConfig(t))
+		o.delay = rapid.SampledFrom([]time.Duration{0, 0, 8 * time.Second}).Draw(t, "delay")
 		var now Time
 		var ticket Ticket
 		for range 150 {

@@ -34,7 +34,7 @@ func (s *limitSearch) cutIfSlow(m measurement) limitChange {
 	unanswered := t.answers == 0 && t.timedOut()
 	mostlySlow := 2*t.slow > t.answers || unanswered
 	slow := mostlySlow && t.used() >= fullWanted
-	verySlow := s.delay.length > 0 || s.slowness*t.heaviest > float64(letInCallBudget)
+	verySlow := s.slowness*t.heaviest > float64(letInCallBudget)
 	seats := max(int(cutKeeps*float64(min(m.best, s.best))), searchMin)
 	switch {
 	case s.cut.seats > 0 && !t.timedOut():
@@ -44,11 +44,9 @@ func (s *limitSearch) cutIfSlow(m measurement) limitChange {
 		// No comparison can undo this cut, since time-outs all take equally long. It leaves what the core answers in half that time.
 		answered := t.answers * float64(s.timeout/2) / float64(t.until-t.from)
 		s.cut = seatCut{}
-		s.overloaded()
-		s.slowStart.failed = true
 		return limitChange{kind: capAt, seats: max(min(seats, int(answered)), searchMin), reason: limitTimeouts}
-	case verySlow && s.slowStart.seats == 0 && s.slowness > cutAgain*max(s.futile, float64(s.delay.usual)):
-		seats = min(seats, max(int(cutKeeps*math.Exp(m.sample.calls)), searchMin)) // pacing may have left seats empty
+	case verySlow && s.slowness > cutAgain*s.futile:
+		seats = min(seats, max(int(cutKeeps*math.Exp(m.sample.calls)), searchMin)) // some seats may have been empty
 		s.cut = seatCut{seats: seats, before: m.sample, at: s.last}
 		return limitChange{kind: capAt, seats: seats, reason: limitSlowCalls}
 	}
@@ -77,26 +75,13 @@ func (c *seatCut) failed(t *probeWindow, r sample) bool {
 }
 
 // undoCut goes on from the calls that were inside before the cut.
-func (s *limitSearch) undoCut(r sample, ceiling *ceilings) limitChange {
+func (s *limitSearch) undoCut(r sample) limitChange {
 	before := s.cut.before
 	s.cut = seatCut{}
 	s.futile = math.Exp(min(before.slowness(), r.slowness()))
 	s.most[0] = max(s.most[0], int(math.Exp(before.calls)))
 	seats := max(int(math.Round(math.Exp(before.calls))), s.best)
-	c := limitChange{kind: moveTo, seats: seats, try: seats, reason: limitCutUndone}
-	if s.delay.explains(s.futile) {
-		// What was learnt is about a core without this delay, whose knee lay far lower.
-		s.drops = dropDetector{delay: s.delay.length}
-		s.raise = ceilingRaise{}
-		s.slowStart.rebase(s.delay.length)
-		s.posterior.begin(ceiling.needed(s.futile))
-		s.learn(before)
-		s.learn(r)
-		c = s.choose(seats, before, true, ceiling)
-		c.reason = limitDelay
-	}
-	c.window = discardWindows
-	return c
+	return limitChange{kind: moveTo, seats: seats, try: seats, reason: limitCutUndone, window: discardWindows}
 }
 
 // timedOut reports whether many calls of a probe window that has ended got no answer.

@@ -29,9 +29,9 @@ func TestDerivedCeiling_IsPassedWithinTheStatedCapacityAndTheOperatorsBound(t *t
 	f(delayedCore(CeilingMax, 0, nil), 60, 64)
 	f(delayedCore(0, 60, nil), 60, 64)
 	f(delayedCore(80, 60, nil), 75, 80)
-	f(delayedCore(CeilingMax, 60, func(started int) bool { return started%33 == 0 }), 100, 130)
+	f(delayedCore(CeilingMax, 60, func(started int) bool { return started%33 == 0 }), 140, 165)
 	g := delayedCore(CeilingMax, 60, nil)
-	f(g, 110, 120)
+	f(g, 140, 165) // 47 a second for 3 s, and some to spare
 	g.SetCeiling(g.now, 70, nil)
 	f(g, 70, 70)
 }
@@ -67,67 +67,6 @@ func TestSeatCut_FailsOnlyIfLaterCallsWereAnsweredAndNoShorter(t *testing.T) {
 	f(time.Minute, 2, 0, false)
 	f(time.Minute, 3, 6, false)
 	f(time.Minute-1, 3, 0, false)
-}
-
-// A call of 2.8 s fails the feasibility test with these budgets, so half of the seats would stay empty, and never become more.
-func TestAnswerDelay_DebitsThatFitTheirBudgetsGetSeats(t *testing.T) {
-	f := func(budget time.Duration, least, most int) {
-		t.Helper()
-		const every = 25 * time.Millisecond
-		g := New(Config{Seek: true})
-		g.SetDerivedCeiling(0, 64, CeilingMax, 80, nil)
-		debit := Offer{Class: Express, Weight: 1, Budget: budget}
-		core := &steadyCore{gate: g, callTime: 50 * time.Millisecond}
-		core.run(0, 5*time.Second, every, debit)
-		core.callTime = 2800 * time.Millisecond
-		core.run(5*time.Second, 65*time.Second, every, debit)
-		core.started = 0
-		core.run(65*time.Second, 75*time.Second, every, debit)
-		if core.started < least || core.started > most {
-			t.Errorf("%d of 400 debits were let in, with %d seats", core.started, g.Snapshot().Limit)
-		}
-	}
-	f(5*time.Second, 360, 420)
-	f(3500*time.Millisecond, 360, 420)
-	f(2*time.Second, 0, 300) // half of the seats are given without a test
-}
-
-func TestAnswerDelay_EndsOnlyIfManyAnswersAreEarly(t *testing.T) {
-	f := func(usual time.Duration, earlyEvery int, want bool) {
-		t.Helper()
-		d := answerDelay{usual: usual}
-		d.calibrate(&probeWindow{shortest: time.Second})
-		for range 100 {
-			for range earlyEvery - 1 {
-				d.see(time.Second)
-			}
-			d.see(time.Millisecond)
-		}
-		if d.ended() != want {
-			t.Errorf("ended: %v", d.ended())
-		}
-	}
-	f(50*time.Millisecond, 2, true)
-	f(50*time.Millisecond, 5, false)
-	f(800*time.Millisecond, 1, false) // a core that is always about so slow has no delay
-	f(time.Second, 1, true)           // unless it is distant
-}
-
-func TestAnswerDelay_QuickDeclinesDoNotEndIt(t *testing.T) {
-	for _, declined := range []bool{true, false} {
-		g := delayedCore(CeilingMax, 60, nil)
-		for range earlyAnswers {
-			ticket := g.entries[g.youngest].ticket
-			if declined {
-				g.NoteDecline(ticket)
-			}
-			g.Answer(g.now+time.Millisecond, ticket, time.Millisecond, false, nil)
-		}
-		g.Tick(g.now+pollEvery, nil)
-		if limit := g.Snapshot().Limit; (limit > 64) != declined {
-			t.Errorf("declined %v: a limit of %d", declined, limit)
-		}
-	}
 }
 
 func TestSeatCut_ConfirmationsThatWaitThroughAnOutageCostNoSeats(t *testing.T) {

@@ -24,7 +24,6 @@ const (
 // far too many calls are inside.
 type dropDetector struct {
 	since      Time
-	delay      time.Duration // see answerDelay; no interval is shorter, because calls that begin together are answered together
 	answered   float64       // debits
 	inFlightNs int64         // what limitSearch.inFlightNs was when the interval began
 	wanted     time.Duration // in which every seat was taken or a call waited
@@ -35,7 +34,7 @@ type dropDetector struct {
 
 // restart discards the present interval and begins a new one.
 func (p *dropDetector) restart(now Time, inFlightNs int64) {
-	*p = dropDetector{since: now, delay: p.delay, inFlightNs: inFlightNs, usual: p.usual, intervals: p.intervals, work: p.work}
+	*p = dropDetector{since: now, inFlightNs: inFlightNs, usual: p.usual, intervals: p.intervals, work: p.work}
 }
 
 // calibrate records the work that a probe window has read while the seats were full.
@@ -49,7 +48,7 @@ func (p *dropDetector) calibrate(work float64) {
 // due reports whether it is time for the next interval.
 func (p *dropDetector) due(now Time) bool { return now >= p.ends() }
 
-func (p *dropDetector) ends() Time { return p.since + max(dropInterval, p.delay) }
+func (p *dropDetector) ends() Time { return p.since + dropInterval }
 
 // check ends an interval and reports whether much less was answered in it than usual. If so, it also returns what a probe
 // window would have read, and starts to learn the usual rate anew.
@@ -81,7 +80,6 @@ func (s *limitSearch) followDrop(ceiling *ceilings) limitChange {
 		return limitChange{}
 	}
 	s.slowness = math.Exp(r.slowness())
-	s.overloaded()
 	s.learn(r)
 	c := s.choose(s.best, r, true, ceiling)
 	if c.seats < s.best {

@@ -33,7 +33,7 @@ type expectation struct {
 // ExpectLimit tells a gate with an adaptive limit that the core should take so many calls at once, and answer each after
 // latency; 0 seats takes that back. A lower limit is raised at once if the news outdates what the search has found, and otherwise
 // after five minutes in which seats were left over. The ceiling still applies, and load can lower the limit again.
-// From a latency of a second on, more than 32 seats are given in full only after a test of the core.
+// From a latency of a second on, more than 32 seats are paced, as if the answers were late.
 func (g *Gate) ExpectLimit(now Time, seats int, latency time.Duration, atOnce bool, out []Decision) []Decision {
 	out = g.pass(now, out)
 	if !g.search.enabled || latency <= 0 {
@@ -45,22 +45,35 @@ func (g *Gate) ExpectLimit(now Time, seats int, latency time.Duration, atOnce bo
 	} else if x.seats == 0 {
 		x.due = g.now + expectAgainAfter
 	}
-	x.seats, x.latency = max(seats, 0), latency
-	g.search.delay.usual = latency
+	x.seats = max(seats, 0)
+	x.latency = latency
+	if x.distant() && x.seats > 0 && atOnce {
+		g.expectDelay()
+	}
 	if float64(g.estimate.answers) < 1/stretchGain { // or the first calls to a slow core would look like a stall
 		g.estimate.stretch = float64(latency)
 	}
 	if x.trusted && x.seats < g.search.best {
 		g.search.setLimit(g.restartExpecting(max(x.seats, int(x.shown), searchStart), limitExpected))
 	}
-	g.adjustToExpectation()
+	if g.window.active {
+		g.adjustLimit()
+	} else {
+		g.adjustToExpectation()
+	}
 	g.search.recordMove()
 	g.limit.request(g.search.seats + g.lost)
 	return g.fill(out)
 }
 
-// expectedSeats returns the expected limit under the ceiling and distantCap.
-func (g *Gate) expectedSeats() int { return min(g.expected.seats, g.limit.ceiling, g.distantCap()) }
+// distant reports whether the core's answers are always late. One that needs few seats shows an overload in time.
+func (x *expectation) distant() bool {
+	small := x.seats > 0 && x.seats <= distantSeatsMin
+	return x.latency >= distantFrom && !small
+}
+
+// expectedSeats returns the expected limit under the ceiling.
+func (g *Gate) expectedSeats() int { return min(g.expected.seats, g.limit.ceiling) }
 
 // raiseToExpected restarts a lower search at the expected limit when that is due.
 func (g *Gate) raiseToExpected() limitChange {
@@ -77,7 +90,7 @@ func (g *Gate) raiseToExpected() limitChange {
 	x.shown = 0
 	x.from = g.now
 	x.done = g.done
-	return g.withDistantReason(g.restartExpecting(seats, limitExpected))
+	return g.restartExpecting(seats, limitExpected)
 }
 
 // countWork ends an interval when that is due. done is Gate.done.
@@ -116,14 +129,14 @@ func (g *Gate) floorIfUnloaded() limitChange {
 		return limitChange{}
 	}
 	seats := min(int(unloadedRoom*x.used), g.expectedSeats())
-	return g.withDistantReason(limitChange{kind: floorAt, seats: seats, reason: limitUnloaded})
+	return limitChange{kind: floorAt, seats: seats, reason: limitUnloaded}
 }
 
 // hasRoom reports whether a seat is free in a core that load has not slowed down. A refusal would then make no call faster.
 func (g *Gate) hasRoom() bool {
-	unloaded := g.expected.unloaded || g.search.delay.explains(g.estimate.stretch)
+	onlyLate := g.window.applied && g.estimate.stretch < g.window.overdueAt()
 	fewest := g.search.seats == searchMin // half of these seats would never give a sample
-	return (unloaded || fewest) && !g.stalled && !g.wanted()
+	return (g.expected.unloaded || onlyLate || fewest) && !g.stalled && !g.wanted()
 }
 
 func (g *Gate) restartExpecting(seats int, reason LimitReason) limitChange {

@@ -35,18 +35,14 @@ type probeWindow struct {
 	slow        float64       // those of them that took more than slowBudget of their budgets
 
 	begun     float64
-	out       float64       // those of its calls that are still inside
-	heaviest  float64       // the largest of their weights
-	shortest  time.Duration // of those that have ended, without declines and calls of little weight
+	out       float64 // those of its calls that are still inside
+	heaviest  float64 // the largest of their weights
 	latencies latencyHistogram
 }
 
 // closes returns when the probe window stops taking calls, given how many it has by now. slowness is how long a call
-// takes, in ns per unit of weight. For delay, see answerDelay.
-func (t *probeWindow) closes(now Time, seats int, slowness float64, delay time.Duration) Time {
-	if delay > 0 && t.begun >= float64(min(seats, windowCalls)) { // each seat takes one call in that time
-		return t.from + delay
-	}
+// takes, in ns per unit of weight.
+func (t *probeWindow) closes(now Time, seats int, slowness float64) Time {
 	least := windowMin
 	switch {
 	case t.begun < callsNeeded && float64(t.wanted) > fullWanted*float64(now-t.from): // few seats, each held for long

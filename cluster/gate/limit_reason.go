@@ -19,7 +19,7 @@ const (
 	limitExpected                             // the stated capacity needs so many seats
 	limitExpectationFailed                    // the core slowed down under the expected limit
 	limitUnloaded                             // the core is as fast as without load, and uses nearly so many
-	limitDistant                              // the core is far away, and has not shown that it bears more calls
+	limitDistant                              // the same as limitDelay, for a core whose answers are always late
 
 	// LimitReasons is the number of reasons.
 	LimitReasons = iota

@@ -39,16 +39,16 @@ const (
 // adjustLimit asks the rules, in this order. Each sees the limit that the earlier ones have left, and can overrule them.
 func (g *Gate) adjustLimit() {
 	s := &g.search
+	s.notePoll()
+	s.setLimit(g.followDelay())
 	switch pause := g.unmeasurable(); {
 	case pause != s.paused:
 		s.setLimit(s.pauseOrResume(pause))
 	case !pause:
-		s.notePoll()
-		s.setLimit(s.restartAfterDelay(&g.ceiling))
 		s.setLimit(s.followDrop(&g.ceiling))
 		if m, ended := s.measure(); ended {
 			if m.cutFailed {
-				s.setLimit(s.undoCut(m.sample, &g.ceiling))
+				s.setLimit(s.undoCut(m.sample))
 			} else {
 				s.setLimit(s.followSample(m, &g.ceiling))
 				s.setLimit(s.cutIfSlow(m))
@@ -56,12 +56,10 @@ func (g *Gate) adjustLimit() {
 			s.closed = probeWindow{}
 		}
 		s.setLimit(s.closeWindow())
-		s.setLimit(g.floorIfDelayed())
 	}
 	s.setLimit(s.judgeCutFrom(g.oldestGrant()))
-	g.limit.cap(s.ceilingInForce(&g.ceiling))
-	s.setLimit(g.testBurst())
-	if g.expected.seats > 0 {
+	g.limit.cap(g.ceilingInForce())
+	if g.expected.seats > 0 && !g.window.active {
 		g.adjustToExpectation()
 	}
 	s.recordMove()
@@ -74,7 +72,6 @@ func (g *Gate) adjustToExpectation() {
 	g.expected.countWork(g.now, g.done)
 	s.setLimit(g.takeExpectedBack())
 	s.setLimit(g.floorIfUnloaded())
-	s.setLimit(g.capIfDistant())
 }
 
 // setLimit is the only function that writes the search's limits.

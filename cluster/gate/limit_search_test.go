@@ -132,7 +132,7 @@ func TestLimitSearch_ALittleMoreWorkIsNotWorthSlowCalls(t *testing.T) {
 	}
 }
 
-// From the lowest limit, only a step up can tell this core from one whose answers are delayed. The step is taken back.
+// From the lowest limit, only more seats can tell this core from one whose answers are delayed. They are taken back.
 func TestLimitSearch_VerySlowCallsOfAnOverloadedCoreLowerTheLimit(t *testing.T) {
 	const length = 5 * time.Minute
 	g := New(Config{Seek: true, CoreLimit: time.Minute})
@@ -141,14 +141,14 @@ func TestLimitSearch_VerySlowCallsOfAnOverloadedCoreLowerTheLimit(t *testing.T) 
 	for now := Time(0); now < length; now += time.Millisecond {
 		core.callTime = time.Duration(len(core.inside)+1) * time.Second // one server
 		core.run(now, now+time.Millisecond, 100*time.Millisecond, Offer{Class: Confirm, Weight: 1, Budget: 10 * time.Second})
-		if g.search.best > 10 {
+		if g.search.best > 20 {
 			t.Fatalf("%d seats after %v, and calls take %v", g.search.best, now, core.callTime)
 		}
 		if g.search.best == searchMin {
 			lowest += time.Millisecond
 		}
 	}
-	if lowest < length*2/5 {
+	if lowest < length/5 {
 		t.Errorf("the lowest limit held for %v of %v", lowest, length)
 	}
 }

@@ -46,7 +46,7 @@ type Level struct {
 // every confirmation, which has a budget of two seconds, and give all seats to debits, which have five. While at most
 // half of the seats are taken there is no test, so that a gate with wrong estimates can still learn better ones.
 // Nor is there one while a seat is free and the core is as fast as ExpectLimit was told, or its answers are merely delayed,
-// or the search is at its lowest limit.
+// or the search is at its lowest limit. A class with a guaranteed share is left to the gate, unless the core is stalled.
 //
 // A customer who was let in is not tested, and also waits for a core that is down or cannot be reached, unless that has
 // already lasted for longer than the budget. The room bounds how many such customers wait, since it calls fewer while they do.
@@ -101,6 +101,9 @@ func (g *Gate) Level() Levels {
 	var ls Levels
 	for class := range ls {
 		g.fillLevel(&ls[class], Class(class), 0)
+		if g.guaranteed(Class(class)) { // only the gate knows whose turn it is
+			ls[class].Tested = false
+		}
 	}
 	return ls
 }
@@ -112,7 +115,7 @@ func (g *Gate) fillLevel(l *Level, class Class, own work) {
 	seatTime := g.seatTime()
 	l.Stalled = g.stalled
 	l.Wait = g.wait(class, own, seatTime)
-	l.Tested = g.crowded(class) && !g.hasOwnSeat(class) && !g.hasRoom()
+	l.Tested = g.crowded(class) && !g.hasOwnSeat(class) && !g.hasRoom() && !g.covered(class)
 	l.CallTime = time.Duration(g.estimate.tail*(seatTime-g.estimate.transit) + g.estimate.transit)
 	if l.Later = g.overloads[class].later(g.now); g.stalled {
 		l.Later = g.again(g.quietSince)
@@ -169,11 +172,9 @@ func (g *Gate) wait(class Class, own work, seatTime float64) time.Duration {
 	if ahead == 0 {
 		return 0
 	}
-	seats := float64(g.seats())
-	// For new work it does no harm to refuse a little more while the search tries fewer seats: others soon take those.
-	// But a customer who has come as far as the confirmation must not be turned away by mistake.
-	if class <= Confirm && !g.stalled {
-		seats = g.estimate.seats
+	seats := g.estimate.seats // under which seatTime was measured; the search may be trying others now
+	if g.stalled {
+		seats = float64(g.limit.probing())
 	}
 	// The time that a unit of work takes to pass through the seats when all are taken.
 	perWork := seatTime / (seats * float64(workUnit))

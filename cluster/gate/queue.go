@@ -147,7 +147,7 @@ func (q *queue) aheadInTier(class Class, tier uint8, partner uint32, cost work) 
 		quanta += quantum
 	}
 	turns := float64(own+cost) / float64(quantum)
-	return work(min(float64(r.work), turns*float64(quanta)))
+	return work(min(float64(r.work), turns*float64(quanta)-float64(cost)))
 }
 
 func (q *queue) closeFlow(l int32) {

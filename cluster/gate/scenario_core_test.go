@@ -14,10 +14,18 @@ type queueingCore struct {
 	work     time.Duration // for each call
 	delay    time.Duration // of each answer
 	thrashes int           // with more calls than this it works at a third of its speed; 0: never
+	uneven   bool          // calls need from a tenth of work to nearly twice as much
 
 	ticket    Ticket
 	inside    []pooledCall
 	returning []pooledCall
+}
+
+func (c *queueingCore) workFor(t Ticket) time.Duration {
+	if !c.uneven {
+		return c.work
+	}
+	return c.work * time.Duration(1+6*(t%4)) / 10
 }
 
 // step returns the calls whose answers arrive within coreStep.
@@ -64,7 +72,7 @@ func (s *scenario) load(lasting, every time.Duration) {
 		}
 		for _, d := range out {
 			if d.Action == Start {
-				c.inside = append(c.inside, pooledCall{d.Ticket, s.now, c.work})
+				c.inside = append(c.inside, pooledCall{d.Ticket, s.now, c.workFor(d.Ticket)})
 			}
 		}
 		fullest = max(fullest, len(c.inside))

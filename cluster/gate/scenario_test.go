@@ -52,8 +52,8 @@ type scenario struct {
 //	occupy 1 confirm granted=-3s
 //	limit 3 | ceiling 3 | breaker on | breaker off | plan inquiry sign-in | plan
 //	saturate 30s servers=20                keep all seats taken; each server takes 40 ms for a call
-//	state-capacity 60 latency=100ms        what the leader tells the gate about a stated core
-//	core servers=6 [work=100ms] [delay=2s] [thrashes=20]      see queueingCore; calls inside stay
+//	state-capacity 60 latency=100ms [seats=200]      what the leader tells the gate about a stated core
+//	core servers=6 [work=100ms] [delay=2s] [thrashes=20] [uneven=yes]      see queueingCore; calls inside stay
 //	load 10s rate=100                      so many confirmations come each second; prints the large moves of the limit
 //	state | wait confirm | level confirm | next
 func (s *scenario) run(f []string) {
@@ -86,7 +86,11 @@ func (s *scenario) run(f []string) {
 	case "state-capacity":
 		capacity, latency := s.fraction(f[1]), s.duration(options["latency"])
 		needed := int(capacity * latency.Seconds())
-		s.g.SetDerivedCeiling(s.now, max(needed*3/2, DefaultLimit), CeilingMax, capacity, nil)
+		if seats, set := options["seats"]; set {
+			s.g.SetDerivedCeiling(s.now, s.number(seats), 0, capacity, nil)
+		} else {
+			s.g.SetDerivedCeiling(s.now, max(needed*3/2, DefaultLimit), CeilingMax, capacity, nil)
+		}
 		s.g.ExpectLimit(s.now, needed, latency, true, nil)
 		fmt.Fprintf(&s.said, "limit %d, %v\n", s.g.Snapshot().Limit, s.g.Snapshot().Moves.Last.Reason)
 	case "core":
@@ -94,6 +98,7 @@ func (s *scenario) run(f []string) {
 		s.core.work = s.duration(cmp.Or(options["work"], "100ms"))
 		s.core.delay = s.duration(cmp.Or(options["delay"], "0s"))
 		s.core.thrashes = s.number(cmp.Or(options["thrashes"], "0"))
+		s.core.uneven = options["uneven"] == "yes"
 	case "load":
 		s.load(s.duration(f[1]), time.Second/Time(s.number(options["rate"])))
 	case "occupy":

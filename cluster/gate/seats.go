@@ -75,7 +75,7 @@ func (g *Gate) crowded(class Class) bool {
 	if g.stalled {
 		return !g.free() || !g.mayShare(class)
 	}
-	return 2*g.shared() > g.limit.seats()
+	return 2*g.shared() > g.limit.seats() || g.paced()
 }
 
 func (g *Gate) hasOwnSeat(class Class) bool {
@@ -85,13 +85,6 @@ func (g *Gate) hasOwnSeat(class Class) bool {
 // seatFor reports whether a call of this class could start now.
 func (g *Gate) seatFor(class Class) bool {
 	return !g.breaker && (g.hasOwnSeat(class) || g.free() && g.mayShare(class))
-}
-
-// owed reports whether a class holds less than its guaranteed share. Shares are counted in whole seats. What is lost by
-// rounding down, which with a small limit is everything, comes back as credit: each start gives every class its share
-// of the work started, until it has saved up one debit and is owed a seat.
-func (g *Gate) owed(class Class) bool {
-	return g.takenOf[class] < int(g.shares[class]*float64(g.seats())) || g.shares[class] > 0 && g.credit[class] >= workUnit
 }
 
 // choose returns the class that takes the next seat: the best one that is owed a seat, otherwise the best one that
@@ -155,21 +148,6 @@ func (g *Gate) start(slot int32, owed bool, out []Decision) []Decision {
 	g.counts[e.class][Admitted]++
 	g.overloads[e.class].decided(g.now, false)
 	return append(out, Decision{Ticket: e.ticket, Action: Start})
-}
-
-// charge updates the credits: a start gives every class its share, and costs the class that started. A seat that was
-// lent costs at most what the class had saved, so no class goes into debt for using what the others did not want.
-func (g *Gate) charge(class Class, cost work, owed bool) {
-	if owed {
-		g.credit[class] -= cost
-	} else {
-		g.credit[class] = max(min(g.credit[class], 0), g.credit[class]-cost)
-	}
-	for _, c := range g.sharing {
-		if g.credit[c] < workUnit { // cutting it off there would lose much of a large share
-			g.credit[c] += work(g.shares[c] * float64(cost))
-		}
-	}
 }
 
 // seat adds an entry to the list of seats, which is in the order of their grants.
@@ -312,9 +290,10 @@ func (s *silence) ends(now Time) {
 }
 
 // lateAt returns when a waiting call can no longer be answered in time, because a typical call would end after its
-// deadline. While the core is not crowded, only the deadline itself counts.
+// deadline. While the core is not crowded, or if the call is untimed, only the deadline itself counts.
 func (g *Gate) lateAt(e *entry) Time {
-	if !g.crowded(e.class) || e.class == Resolve && g.hasOwnSeat(Resolve) {
+	untimed := e.untimed && !g.stalled
+	if untimed || !g.crowded(e.class) || g.hasOwnSeat(e.class) {
 		return e.deadline
 	}
 	return e.deadline - time.Duration(g.estimate.typical(e.cost)+g.estimate.transit)

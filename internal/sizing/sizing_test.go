@@ -68,7 +68,7 @@ func TestController_StartsAtTheStatedCapacityUnlessTheCoreHasProvedSmaller(t *te
 	}
 	f(Inherited{}, stated, 8)
 	f(Inherited{Latency: time.Second / 2}, stated, 200)
-	f(Inherited{Latency: time.Second}, stated, 280) // a distant core
+	f(Inherited{Latency: time.Second}, stated, 354) // a distant core
 	f(Inherited{Latency: time.Second / 2, Limit: 50}, stated, 45)
 	f(Inherited{Latency: time.Second / 2, Limit: 50}, Policy{Capacity: 200}, 100)
 }
