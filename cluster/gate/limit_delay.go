@@ -78,10 +78,20 @@ func (g *Gate) seeAnswer(e *entry, elapsed time.Duration) {
 	w.measure(float64(held), x.latency)
 	w.active = w.active || g.evenlyLate()
 	if !e.overdue {
-		needed := g.startRate()*Time(w.overdueAt()).Seconds() + baseAnswers // Little's law
-		w.earned = min(w.earned+1, needed, float64(g.ceiling.highest()))
+		w.earned = min(w.earned+1, g.earnable())
 		w.peak = max(w.peak, w.earned)
 	}
+}
+
+// earnable returns the most seats of the window: what its rate needs (Little's law), and some to spare. Without a stated
+// capacity, nothing would pace a sudden rush, so seats that no load has used are not believed.
+func (g *Gate) earnable() float64 {
+	most := g.ceiling.highest()
+	if g.ceiling.perSecond == 0 {
+		most = g.search.upperBound(most)
+	}
+	needed := g.startRate()*Time(g.window.overdueAt()).Seconds() + baseAnswers
+	return min(needed, float64(most))
 }
 
 // expectDelay starts the window of a distant core with the seats that its stated capacity needs. An operator's news outdates

@@ -107,6 +107,18 @@ func TestDelayWindow_IsNotUsedForCallsThatDifferInLength(t *testing.T) {
 	}
 }
 
+func TestDelayWindow_WithoutAStatedCapacityOnlyUsedSeatsCount(t *testing.T) {
+	s := &scenario{t: t, g: New(Config{Seek: true, Ceiling: 512}), core: queueingCore{servers: 200, work: 600 * time.Millisecond}}
+	s.load(10*time.Minute, 500*time.Millisecond)
+	if limit := s.g.Snapshot().Limit; limit > unprovenLimit+searchMin {
+		t.Errorf("%d seats after a quiet time", limit)
+	}
+	s.load(10*time.Second, 4*time.Millisecond)
+	if limit := s.g.Snapshot().Limit; limit < 150 {
+		t.Errorf("%d seats for a load that needs 150", limit)
+	}
+}
+
 func TestPacing_ActsOnlyOnADistantCore(t *testing.T) {
 	f := func(seats int, latency time.Duration, want int) {
 		t.Helper()
