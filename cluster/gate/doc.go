@@ -24,14 +24,14 @@
 //
 // A free seat is taken at once if a waiting call may use it, unless calls are paced (see below). The gate chooses
 //
-//  1. the best class that holds less than its guaranteed share of the seats or, if there is none, the best class;
+//  1. the best class that has had less than its guaranteed share of the work or, if there is none, the best class;
 //  2. in that class, the best customer tier, except that every waiting tier has one turn in ten;
 //  3. in that tier, the partner whose turn it is, by deficit round robin over the partners' weights;
 //  4. of that partner's calls, the one with the earliest deadline, and of equal deadlines the first to arrive. For
 //     a caller who tries again, the deadline of the first try counts here.
 //
-// A class that has no work lends its share to the others. Resolve has two seats of its own beyond the limit, and may
-// take at most half of the others.
+// A class that has no work lends its share to the others, and saves it up for three seconds. Resolve has two seats of its
+// own beyond the limit, and may take at most half of the others.
 //
 // # Load shedding: which calls are refused
 //
@@ -41,6 +41,9 @@
 //
 // A customer whom the Room has let in is not refused by an expected wait, nor by an outage that has so far been shorter
 // than the call's budget. Such a call waits for as long as its budget allows, which may be a minute.
+//
+// Nor does an estimate refuse a call that the savings of its class cover. And if a class with a share has last admitted
+// another partner's call, only the wait counts, so that a slow core refuses the partner who floods it.
 //
 // The tests depend on how long calls take. The gate estimates that from the answers, with a moving average of the time
 // per unit of weight and running quantiles around it, and from the ages of the calls inside, which grow before any
@@ -90,12 +93,14 @@
 // A core that suddenly does much less shows that within a second. A probe window with fewer calls then tells whether it
 // has merely lost capacity, which leaves the limit where it is, or has a new knee.
 //
-// Very slow calls cost a third of the seats, but only while that makes them faster. If it does not, or if all answers are
-// equally late, they are merely delayed. The limit then climbs, even past a ceiling that was derived from a shorter latency
-// (SetDerivedCeiling), and calls are paced: their starts are spread over the delay.
+// Very slow calls cost a third of the seats, but only while that makes them faster.
+//
+// While all answers are evenly late, a window replaces the search. Calls are paced: they start evenly, a little below the
+// stated capacity. A prompt answer earns a seat, and an overdue call costs seats. The window may pass a ceiling that was
+// derived from a shorter latency (SetDerivedCeiling).
 //
 // With a stated capacity, the search starts at the seats which that needs at the core's usual latency (ExpectLimit), and
-// goes back if calls take twice as long. A distant core gets seven tenths of them, until it has borne a burst of calls.
+// goes back if calls take twice as long. A distant core's answers always count as late.
 //
 // Each of these rules returns a change with a reason. adjustLimit has their order, and setLimit alone applies them.
 //
@@ -104,10 +109,11 @@
 // # Where things are
 //
 //	gate.go, seats.go       events, seats, the circuit breaker's state and the stall rule
+//	shares.go               the credit of the classes' guaranteed shares
 //	queue*.go               priorities and fair queueing among tiers and partners
 //	load_shedding*.go       which calls are refused, and their RetryAfter
 //	latency_estimate.go     how long calls take
-//	pacing.go               how starts are spread while answers are delayed
+//	pacing.go               how starts are spread while answers are late
 //	usage.go                totals of seat time and work
 //	concurrency_limit.go    the limit in force
 //	limit_*.go              the search for the concurrency limit; begin with limit_rules.go
