@@ -25,7 +25,8 @@ type survivalCurve struct {
 	// first expected to do so later; if false, never.
 	expectsLate bool
 
-	measuredFrom int64 // The clock second of the oldest cohort that is measured.
+	assumed      bool  // Some cohorts were not counted but assumed, and are not measured.
+	assumedUntil int64 // The clock second before which they began.
 
 	second     int64            // The clock second of the newest cohort.
 	began      [cohorts]float64 // By cohort: people who began in its second.
@@ -69,7 +70,8 @@ func (c *survivalCurve) begin(n float64) {
 // assumeSteady sets how many people have begun each second, and that as many of them have completed as usual. These people are
 // not measured: if fewer have really begun, all would seem to take very long, or to leave.
 func (c *survivalCurve) assumeSteady(perSecond float64) {
-	c.measuredFrom = c.second
+	c.assumed = true
+	c.assumedUntil = c.second
 	for age, survival := range c.survival {
 		i := cohort(c.second - int64(age))
 		c.began[i] = 0
@@ -88,7 +90,7 @@ func (c *survivalCurve) complete(began Time) {
 		return
 	}
 	c.unfinished[cohort(second)]--
-	if second >= c.measuredFrom {
+	if !c.assumed || second >= c.assumedUntil {
 		c.completed[age]++
 	}
 }
