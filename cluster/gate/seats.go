@@ -18,14 +18,6 @@ const (
 	lostSeatsMax = 32 // the limit and the lost calls together
 )
 
-// seats returns how many calls may be expected inside the core at once, without those in Resolve's own seats.
-func (g *Gate) seats() int {
-	if g.stalled {
-		return g.limit.probing()
-	}
-	return g.limit.seats()
-}
-
 // free reports whether a seat is free that all classes may use. During a stall the probes are counted separately.
 // Otherwise calls that the core has lost would fill the seats until the core timeout, and the gate could not notice that
 // the core is back.
