@@ -2,8 +2,9 @@ package gate
 
 import "time"
 
-// A class's calls do not come evenly, so it can save up its share of the recent work. Better classes may then wait for that
-// share of savedFor. The calls of a small core vary more, so the recent work counts as at least savedWorkMin.
+// A class's calls do not come evenly, so it can save up its share of the recent work. Better classes wait while it spends
+// that, so savedFor trades their latency for its refusals. The calls of a small core vary more, so the recent work counts
+// as at least savedWorkMin.
 const (
 	savedFor     = 3 * time.Second
 	savedWorkMin = 48 * workUnit
