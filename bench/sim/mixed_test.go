@@ -114,6 +114,19 @@ func TestShares_DebitsGetTheirShareBesideASale_AndNoMore(t *testing.T) {
 	f("twice their share", twoServers(), mixedCapacity, 2, 45, 55)
 }
 
+// Without a sale, debits are most of the work, and so more than their share of it.
+func TestShares_DebitsSaveWhileTheCoreHasRoom(t *testing.T) {
+	t.Parallel()
+	const pages, longCalls = 10, 1500 * time.Millisecond
+	var hiccups []Weather
+	for at := changeAt; at < 5*time.Minute; at += 30 * time.Second {
+		hiccups = append(hiccups, Weather{At: at, Capacity: 0.2}, Weather{At: at + longCalls, Capacity: 1})
+	}
+	if refused := refusedPercent(t, hardDay("hiccups", pages, hiccups...), changeAt); refused > 0.1 {
+		t.Errorf("%.2f %% were refused, want at most 0.1", refused)
+	}
+}
+
 func TestShares_ASmallPartnerGetsThroughASaleByDebits(t *testing.T) {
 	t.Parallel()
 	const small, debits, seeds = firstPartner + 1, 30, 4

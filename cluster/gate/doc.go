@@ -30,8 +30,8 @@
 //  4. of that partner's calls, the one with the earliest deadline, and of equal deadlines the first to arrive. For
 //     a caller who tries again, the deadline of the first try counts here.
 //
-// A class that has no work lends its share to the others, and saves it up for three seconds. Resolve has two seats of its
-// own beyond the limit, and may take at most half of the others.
+// A class that has no work lends its share to the others, and saves it up for three seconds. It also saves while half of the
+// seats are free. Resolve has two seats of its own beyond the limit, and may take at most half of the others.
 //
 // # Load shedding: which calls are refused
 //

@@ -24,10 +24,11 @@ func (r *recentWork) add(now Time, cost work) {
 
 // charge updates the credits: a start gives every class its share, and costs the class that started. A seat that was
 // lent costs at most what the class had saved, so no class goes into debt for using what the others did not want.
+// While the gate is not crowded, it costs nothing: otherwise a class that does most of a calm day's work would have no savings.
 func (g *Gate) charge(class Class, cost work, owed bool) {
 	if owed {
 		g.credit[class] -= cost
-	} else {
+	} else if g.crowded(class) {
 		g.credit[class] -= min(cost, max(g.credit[class], 0))
 	}
 	g.recent.add(g.now, cost)
