@@ -100,13 +100,15 @@ type channel struct {
 }
 
 // byChannel separates the attempts, and takes out the wait in line, which judgeSale judges. Each begins at its customer's turn,
-// unless it has spent more time before the line than after it. A fault would otherwise be blamed for as long as the line lasts.
+// unless it is late only with the time that it lost before the line. A fault would otherwise seem to last as long as the line.
 func byChannel(attempts []attempt) (debits, pages channel) {
 	debits.name = "debits"
 	pages.name = "payments on the pages"
 	for _, a := range attempts {
 		a.took -= a.waited
-		if afterLine := a.took - a.beforeLine; afterLine >= a.beforeLine {
+		fromTurn := a
+		fromTurn.took -= a.beforeLine
+		if a.inTime() || !fromTurn.inTime() {
 			a.at += a.waited
 		}
 		if a.kind == plainDebit {

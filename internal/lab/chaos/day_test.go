@@ -50,16 +50,21 @@ func TestAPaymentOnThePagesIsJudgedFromItsTurn(t *testing.T) {
 	}
 }
 
-func TestALatePaymentCountsWhenItLostMostOfItsTime(t *testing.T) {
-	f := func(beforeLine, afterLine, wantAt time.Duration) {
+func TestAFailureCountsBeforeTheLine_OnlyIfThePaymentWasInTimeFromItsTurn(t *testing.T) {
+	const settles, fails = true, false
+	f := func(beforeLine, afterLine time.Duration, settled bool, wantAt time.Duration) {
 		t.Helper()
-		_, pages := byChannel([]attempt{{kind: shopPayment, settled: true, beforeLine: beforeLine, waited: time.Minute, took: beforeLine + time.Minute + afterLine}})
+		took := beforeLine + time.Minute + afterLine
+		_, pages := byChannel([]attempt{{kind: shopPayment, settled: settled, beforeLine: beforeLine, waited: time.Minute, took: took}})
 		if a := pages.attempts[0]; a.at != wantAt || a.inTime() {
 			t.Errorf("%v before the line and %v after it: %+v", beforeLine, afterLine, a)
 		}
 	}
-	f(7*time.Second, time.Second, 0)
-	f(time.Second, 7*time.Second, time.Minute)
+	f(7*time.Second, time.Second, settles, 0)
+	f(2*time.Second, 4*time.Second, settles, 0)
+	f(time.Second, 7*time.Second, settles, time.Minute)
+	f(7*time.Second, 6*time.Second, settles, time.Minute)
+	f(7*time.Second, time.Second, fails, time.Minute)
 }
 
 func TestADayFailsWithoutALine_OrIfTheHospitalWaitsInIt(t *testing.T) {
