@@ -2,64 +2,72 @@ package journal
 
 import "netbank/cluster/journal/command"
 
-// authorise is the grant: consent, seat and wire identity in one step. The order of its checks is the order in which
-// their answers are useful to the proposer. Each check is final, whatever was checked before.
+// authorise is the grant: consent, seat and wire identity in one step.
 func (m *Machine) authorise(c *command.Authorise, out *Result) {
+	slot, proof, ok := m.checkConfirmation(c, acceptedSums{}, out)
+	if !ok {
+		return
+	}
+	m.takeConfirmation(slot, c, &proof, out)
+	m.grant(slot, c, m.countsTOTP(c))
+	m.answer(Done, out)
+}
+
+// checkConfirmation finds the payment of a confirmation, and returns its customer's slot and its proof, or false with the answer
+// in out. The order of its checks is the order in which their answers are useful to the proposer. Each check is final, whatever
+// was checked before. ahead counts against the limits too.
+func (m *Machine) checkConfirmation(c *command.Authorise, ahead acceptedSums, out *Result) (slot uint32, proof Proof, ok bool) {
 	customer := CustomerID(c.GetCustomer())
 	slot, known := m.access.index[customer]
 	if known {
 		out.Access = m.access.cells.at(slot).access()
 	}
 	if !m.find(c.GetPaymentId(), out) {
-		return
+		return 0, proof, false
 	}
 	r := &m.found.rec
-	proof := Proof{c.GetFactor(), c.GetFactorStep(), c.GetCredential(), c.GetSignCount(), c.GetSentTo(), c.GetSynced()}
-	if c.Node == 0 || c.Incarnation == 0 || !m.wellFormed(&proof) {
-		m.answer(BadCommand, out)
-		return
-	}
-	if r.kind != KindRedirect {
-		m.answer(NotAllowed, out)
-		return
-	}
-	if r.state != StateReceived {
-		// Rule 1: the first executor is the only one. Every later request follows its outcome.
-		if r.reference != 0 && r.customer == customer && r.sessionEpoch.SamePerson(Epoch(c.SessionEpoch)) {
-			m.answer(Attached, out)
-		} else {
-			m.answer(NotAllowed, out)
-		}
-		return
-	}
+	proof = Proof{c.GetFactor(), c.GetFactorStep(), c.GetCredential(), c.GetSignCount(), c.GetSentTo(), c.GetSynced()}
+	var verdict Verdict
 	switch {
-	case r.expires <= m.now || m.references >= referenceMax:
-		m.answer(NotAllowed, out)
+	case c.Node == 0 || c.Incarnation == 0 || !m.wellFormed(&proof):
+		verdict = BadCommand
+	case r.kind != KindRedirect:
+		verdict = NotAllowed
+	case r.reference != 0 && r.customer == customer && r.sessionEpoch.SamePerson(Epoch(c.SessionEpoch)):
+		verdict = Attached // rule 1: the first executor is the only one, and every later request follows its outcome
+	case !r.awaitsConfirmation() || r.expires <= m.now || m.references >= referenceMax:
+		verdict = NotAllowed
 	case !m.termHolds: // rule 3
-		m.answer(StaleTerm, out)
-	case m.stopsClick(r.partner, c):
-		m.answer(PartnerLocked, out)
+		verdict = StaleTerm
+	case m.stopsClick(r.partner, Millis(c.ClickedMs)):
+		verdict = PartnerLocked
 	case !known:
-		m.answer(NotFound, out)
+		verdict = NotFound
 	case !m.sessionCounts(slot, c):
-		m.answer(NoSession, out)
+		verdict = NoSession
 	case !m.consents(c):
-		m.answer(ConsentDiffers, out)
+		verdict = ConsentDiffers
 	default:
-		if verdict := m.factorCounts(slot, c, &proof); verdict != Done {
-			m.answer(verdict, out)
-			return
-		}
-		if m.countsTOTP(c) && m.leftByTOTP(slot, c.Currency, c.TotpMaxMinor) < c.AmountMinor {
-			m.answer(TooMany, out)
-			return
-		}
-		if _, over := m.exceedsBankLimit(customer, Epoch(c.SessionEpoch), r); over || !m.withinDaily(customer, r) {
-			m.answer(OverLimit, out)
-			return
-		}
-		m.grant(slot, c, &proof, out)
+		verdict = m.checkFactorAndLimits(slot, c, &proof, ahead)
 	}
+	if verdict != Done {
+		m.answer(verdict, out)
+	}
+	return slot, proof, verdict == Done
+}
+
+func (m *Machine) checkFactorAndLimits(slot uint32, c *command.Authorise, proof *Proof, ahead acceptedSums) Verdict {
+	if verdict := m.factorCounts(slot, c, proof); verdict != Done {
+		return verdict
+	}
+	if m.countsTOTP(c) && m.leftByTOTP(slot, c.Currency, c.TotpMaxMinor) < ahead.byTOTP+c.AmountMinor {
+		return TooMany
+	}
+	customer, r := CustomerID(c.Customer), &m.found.rec
+	if _, over := m.exceedsBankLimit(customer, Epoch(c.SessionEpoch), r, ahead.all); over || !m.withinDaily(customer, r, ahead.all) {
+		return OverLimit
+	}
+	return Done
 }
 
 // inForce reports whether the confirming session is the customer's newest, has not been ended (OutMeansOut), and had not
@@ -84,8 +92,8 @@ func (m *Machine) consents(c *command.Authorise) bool {
 		m.hasAccount(CustomerID(c.Customer), c.DebtorAccount, c.Currency)
 }
 
-// grant authorises the found payment for the customer who has confirmed it.
-func (m *Machine) grant(slot uint32, c *command.Authorise, proof *Proof, out *Result) {
+// takeConfirmation spends the factor of a checked confirmation, and gives the found payment its payer.
+func (m *Machine) takeConfirmation(slot uint32, c *command.Authorise, proof *Proof, out *Result) {
 	r := &m.found.rec
 	if Epoch(c.SessionEpoch) == m.access.cells.at(slot).epoch {
 		m.spend(slot, Subject(r.id), proof)
@@ -93,17 +101,19 @@ func (m *Machine) grant(slot uint32, c *command.Authorise, proof *Proof, out *Re
 		m.useProof(slot, Subject(r.id), proof)
 	}
 	out.Access = m.access.cells.at(slot).access()
+	r.setPayer(CustomerID(c.Customer), Epoch(c.SessionEpoch), c.DebtorAccount)
+}
 
-	m.assignWire(r, c)
-	r.customer, r.sessionEpoch = CustomerID(c.Customer), Epoch(c.SessionEpoch)
-	r.debtor.length = uint8(copy(r.debtor.chars[:], c.DebtorAccount))
-	if m.countsTOTP(c) {
+// grant authorises the found payment, and counts it against the limits of its payer, who has this slot.
+func (m *Machine) grant(slot uint32, to Grant, countsTOTP bool) {
+	r := &m.found.rec
+	m.assignWire(r, to)
+	if countsTOTP {
 		m.countTOTP(slot, r)
 	}
 	m.countDaily(r)
 	m.countSpent(r)
 	m.move(StateAuthorised, ReasonNone)
-	m.answer(Done, out)
 }
 
 // assignWire assigns the wire identity and the executor (rules 1 and 5). A payment is never granted again, and no

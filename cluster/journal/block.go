@@ -61,7 +61,8 @@ func (m *Machine) putBlock(r *accessRecord, b *Block) {
 	if r.flags&flagBlocked == 0 {
 		m.blocked++
 	}
-	r.flags |= flagEnded | flagBlocked
+	m.revokeSession(r)
+	r.flags |= flagBlocked
 	m.key, m.value = appendBlockKey(m.key[:0], r.id), appendBlock(m.value[:0], b)
 	m.set(m.key, m.value)
 }

@@ -112,7 +112,7 @@ func (m *Machine) factorCounts(slot uint32, c *command.Authorise, p *Proof) Verd
 func (m *Machine) ClickVerdict(c *command.Authorise) Verdict {
 	var id PaymentID
 	copy(id[:], c.PaymentId)
-	if slot, open := m.open.index[id]; open && m.stopsClick(m.open.cells.at(slot).partner, c) {
+	if slot, open := m.open.index[id]; open && m.stopsClick(m.open.cells.at(slot).partner, Millis(c.ClickedMs)) {
 		return PartnerLocked
 	}
 	slot, known := m.access.index[CustomerID(c.Customer)]

@@ -22,6 +22,12 @@ var commandTable = indexByBody(
 	row((*Command).GetSetBankLimits, (*Machine).setBankLimits, VersionArchive, requestNeeds, noSubject),
 	row((*Command).GetExpire, (*Machine).expire, Version, needsNothing, noSubject),
 
+	// The backlog.
+	row((*Command).GetAccept, (*Machine).accept, VersionBacklog, needsNothing, ofAcceptance),
+	row((*Command).GetBook, (*Machine).grantAccepted, VersionBacklog, needsNothing, ofPayment),
+	row((*Command).GetCheckBacklog, (*Machine).checkBacklog, VersionBacklog, needsNothing, noSubject),
+	row((*Command).GetReleaseBacklog, (*Machine).releaseBacklog, VersionBacklog, requestNeeds, noSubject),
+
 	// Mandates, their debits, and refunds.
 	row((*Command).GetCreateMandate, (*Machine).createMandate, VersionMandates, createMandateNeeds, ofNewMandate),
 	row((*Command).GetConsentMandate, (*Machine).consentMandate, VersionMandates, consentNeeds, ofMandateAndCustomer),
@@ -46,7 +52,8 @@ var commandTable = indexByBody(
 	row((*Command).GetListDifferences, (*Machine).listDifferences, VersionCores, differencesNeed, noSubject),
 	row((*Command).GetReconciled, (*Machine).reconciled, VersionCores, reconciledNeeds, noSubject),
 	row((*Command).GetReleaseHold, (*Machine).releaseHold, VersionArchive, releaseHoldNeeds, noSubject),
-	row((*Command).GetResolveLost, (*Machine).resolveLost, VersionRestore, needsNothing, noSubject),
+	row((*Command).GetResolveLost, (*Machine).resolveLost, VersionRestore, resolveLostNeeds, noSubject),
+	row((*Command).GetEndUnbooked, (*Machine).endUnbooked, VersionBacklog, needsNothing, noSubject),
 
 	// Customers, their sessions and their factors.
 	row((*Command).GetPutCustomer, (*Machine).putCustomer, Version, putCustomerNeeds, ofImportedCustomer),
@@ -229,6 +236,8 @@ func ofPaymentAndCustomer(c *command.Authorise) subject {
 	return subject{payment: c.GetPaymentId(), customer: c.GetCustomer()}
 }
 
+func ofAcceptance(c *command.Accept) subject { return ofPaymentAndCustomer(c.GetConfirmation()) }
+
 func ofImportedCustomer(c *command.PutCustomer) subject { return subject{customer: c.GetId()} }
 
 func ofNewMandate(c *command.CreateMandate) subject { return ofPayment(c.GetRequest()) }
@@ -241,7 +250,7 @@ func ofExpress(c *command.Express) subject {
 	return subject{payment: c.GetPaymentId(), parent: c.GetParent()}
 }
 
-// Grant is what the commands that let a payment move money have in common: Authorise and Express.
+// Grant is what the commands that let a payment move money have in common: Authorise, Express and Book.
 type Grant interface {
 	GetPaymentId() []byte
 	GetNode() uint32
@@ -255,6 +264,8 @@ func GrantOf(c *Command) Grant {
 		return body.Authorise
 	case *command.Command_Express:
 		return body.Express
+	case *command.Command_Book:
+		return body.Book
 	}
 	return nil
 }

@@ -112,7 +112,7 @@ func (m *Machine) keepCredentials(record, old *Customer, put *command.PutCustome
 	}
 	m.emitCredentials(old.ID, replaced, "import")
 	if ends {
-		m.editAccessAt(slot).flags |= flagEnded
+		m.revokeSession(m.editAccessAt(slot))
 	}
 	if resets&CredentialPassword == 0 {
 		record.PasswordChanged = old.PasswordChanged

@@ -52,7 +52,7 @@ func (m *Machine) attempt(c *command.Attempt, out *Result) {
 			// Only somebody with a session can guess one-time codes. This session can no longer be trusted to be the
 			// customer's.
 			if lane == LaneOneTimeCode {
-				r.flags |= flagEnded
+				m.revokeSession(r)
 			}
 			m.emitTry(r.id, c.Factor, "refused", "locked")
 			out.Verdict, out.Access = Locked, r.access()
@@ -178,6 +178,12 @@ func (m *Machine) endSession(c *command.EndSession, out *Result) {
 	m.signedOut(r.id)
 	m.emitSignIn(r.id, "", "ended", "")
 	out.Access = r.access()
+}
+
+// revokeSession ends a customer's session because it may be somebody else's. Unlike a sign-out, it stops the accepted payments.
+func (m *Machine) revokeSession(r *accessRecord) {
+	r.flags |= flagEnded
+	m.stopAccepted(r.id)
 }
 
 // unlock clears the failed attempts in all lanes.
@@ -375,7 +381,7 @@ func (m *Machine) newPassword(r *accessRecord, record *Customer, knownDevice boo
 	m.countOldHash(record.OldHash, false)
 	record.OldHash, record.RehashedFrom = false, nil
 	m.putRecord(record)
-	r.flags |= flagEnded // unlike a sign-in, it stops confirmations that wait
+	m.revokeSession(r) // unlike a sign-in, it stops confirmations that wait
 	m.beginSession(r, knownDevice)
 	out.Access = r.access()
 }

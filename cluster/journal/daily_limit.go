@@ -106,14 +106,14 @@ func (r *dailyLimitRecord) usedOn(date Day) int64 {
 	return r.used
 }
 
-// withinDaily reports whether the customer's own limit allows the payment now.
-func (m *Machine) withinDaily(customer CustomerID, r *paymentRecord) bool {
+// withinDaily reports whether the customer's own limit allows the payment now. ahead counts as paid today.
+func (m *Machine) withinDaily(customer CustomerID, r *paymentRecord, ahead int64) bool {
 	slot := m.dailyLimits.find(customer, r.currency)
 	if slot == 0 {
 		return true
 	}
 	limit := m.dailyLimits.cells.at(slot)
-	return r.minor <= limit.minor-limit.usedOn(m.today(limit.offset).date)
+	return ahead+r.minor <= limit.minor-limit.usedOn(m.today(limit.offset).date)
 }
 
 // countDaily counts a payment that is being granted.

@@ -91,7 +91,7 @@ func (m *Machine) deny(c *command.Deny, out *Result) {
 	case c.Passkey:
 		m.keepDenial(&d, nil)
 	case !m.find(c.PaymentId, out):
-	case r.state != StateReceived: // it may have been granted to an earlier confirmation
+	case !r.awaitsConfirmation(): // an earlier confirmation may have taken effect
 		m.answer(NotAllowed, out)
 	default:
 		end := StateRejected

@@ -133,6 +133,14 @@ func (m *Machine) emitPayment(r *paymentRecord) {
 	} else {
 		e.Mandate = r.parent
 	}
+	if r.inBacklog() {
+		e.Action = ReasonAccepted.String()
+		e.Reason = ""
+		e.Factor = FactorName(command.Factor(r.factor))
+	}
+	if m.endsUnseen(r) {
+		m.attachNotice(&e, "")
+	}
 	m.emit(&e)
 }
 

@@ -192,10 +192,10 @@ func (m *Machine) rejectsDebit(mandate *mandateRecord, r *paymentRecord, partner
 			return ReasonPeriodLimit
 		}
 	}
-	if limit, over := m.exceedsBankLimit(r.customer, r.sessionEpoch, r); over {
+	if limit, over := m.exceedsBankLimit(r.customer, r.sessionEpoch, r, 0); over {
 		return [...]Reason{ReasonBankPaymentLimit, ReasonBankDayLimit, ReasonBankMandateLimit}[limit]
 	}
-	if !m.withinDaily(mandate.customer, r) {
+	if !m.withinDaily(mandate.customer, r, 0) {
 		return ReasonCustomerLimit
 	}
 	return ReasonNone

@@ -279,6 +279,7 @@ func (m *Machine) dropPasskey(c *command.DropPasskey, out *Result) {
 		}
 	}
 	f.passkeys = kept
+	m.stopAccepted(id)
 	m.keepFactors(id, &f)
 	out.Access = m.access.cells.at(slot).access()
 }
@@ -305,7 +306,7 @@ func (m *Machine) resetFactors(c *command.ResetFactors, out *Result) {
 // dropFactors ends the session, clears all locks, voids the codes that were sent, and removes the passkeys, whose number
 // it returns.
 func (m *Machine) dropFactors(r *accessRecord, reason string) (passkeys int) {
-	r.flags |= flagEnded
+	m.revokeSession(r)
 	for lane := range r.failures {
 		r.clear(lane)
 	}

@@ -321,7 +321,7 @@ func (m *Machine) inheritByPlan(plan *ImportPlan, old *Customer, slot uint32) Ve
 		m.endFormerSignIn(old.ID)
 	}
 	if plan.endsSession {
-		m.editAccessAt(slot).flags |= flagEnded
+		m.revokeSession(m.editAccessAt(slot))
 	}
 	return Done
 }

@@ -8,7 +8,7 @@ import (
 	"netbank/cluster/journal/command"
 )
 
-// ResolveLostMax is how many payments one ResolveLost can end. So many fit into a request for approval.
+// ResolveLostMax is how many payments one ResolveLost can name. So many fit into a request for approval.
 const ResolveLostMax = 1000
 
 // CheckResolveLost returns Done, or why the decision is refused: NotFound if a payment is no Doubt, Exists if it has ended and
@@ -17,6 +17,9 @@ func (m *Machine) CheckResolveLost(c *command.ResolveLost) Verdict {
 	n, namesPayer := len(c.GetPaymentIds()), len(c.GetMandate()) > 0 || c.GetCustomer() != 0
 	malformed := func(id []byte) bool { return len(id) != len(PaymentID{}) }
 	if n == 0 || n > ResolveLostMax || n > 1 && c.Paid || slices.ContainsFunc(c.PaymentIds, malformed) || len(c.Mandate) > 0 && malformed(c.Mandate) {
+		return BadCommand
+	}
+	if c.UnbookedUntilMs != 0 && (c.Paid || namesPayer) {
 		return BadCommand
 	}
 	for _, id := range c.PaymentIds {
@@ -35,7 +38,8 @@ func (m *Machine) CheckResolveLost(c *command.ResolveLost) Verdict {
 	return Done
 }
 
-// payerFits wants a mandate for a lost debit, and a customer's account for a payment whose order p is known.
+// payerFits wants a mandate for a lost debit, and a customer's account for a payment whose order p is known. An accepted
+// payment has its payer already.
 func (m *Machine) payerFits(c *command.ResolveLost, d *Doubt, p *Payment) bool {
 	if len(c.Mandate) > 0 {
 		mandate, _ := m.Mandate(MandateID(c.Mandate))
@@ -44,7 +48,7 @@ func (m *Machine) payerFits(c *command.ResolveLost, d *Doubt, p *Payment) bool {
 	}
 	customer, _ := m.record(CustomerID(c.Customer))
 	owns := slices.ContainsFunc(customer.Accounts, func(a Account) bool { return a.Number == c.Account && a.Currency == p.Amount.Currency })
-	return owns && p.Kind != KindRefund && (p.DebtorAccount == "" || p.DebtorAccount == c.Account)
+	return owns && p.Kind != KindRefund && p.Acceptance.At == 0 && (p.DebtorAccount == "" || p.DebtorAccount == c.Account)
 }
 
 // resolveLost is resolve for what a restore has left in doubt.
@@ -68,6 +72,55 @@ func (m *Machine) resolveLost(c *command.ResolveLost, out *Result) {
 	for _, id := range c.PaymentIds {
 		m.decideDoubt(m.Doubt(PaymentID(id)), c, &act)
 	}
+	if c.UnbookedUntilMs != 0 {
+		m.keepUnbooked(&command.ResolveLost{Reason: c.Reason, Operator: c.Operator, UnbookedUntilMs: c.UnbookedUntilMs}, PaymentID{})
+	}
+}
+
+// keepUnbooked stores a decision about more payments than one entry can end, and after which of them it goes on.
+func (m *Machine) keepUnbooked(decision *command.ResolveLost, after PaymentID) {
+	encoded, _ := decision.MarshalVT() // it cannot fail
+	m.needs(VersionBacklog)
+	m.set([]byte{keyUnbooked}, slices.Concat(after[:], encoded))
+}
+
+// EndsUnbooked reports whether such a decision waits for EndUnbooked.
+func (m *Machine) EndsUnbooked() bool {
+	return m.newest >= VersionBacklog && m.has([]byte{keyUnbooked})
+}
+
+// endUnbooked carries that decision out for the next ResolveLostMax payments. TooMany means that there are more.
+func (m *Machine) endUnbooked(_ *command.EndUnbooked, out *Result) {
+	if !m.get([]byte{keyUnbooked}) {
+		return
+	}
+	var after PaymentID
+	decision := new(command.ResolveLost)
+	if copy(after[:], m.value) != len(after) || decision.UnmarshalVT(m.value[len(after):]) != nil {
+		m.fail(errDoubt)
+		return
+	}
+	var next []*Doubt
+	err := m.store.Scan(append(openKey(after), 0), []byte{keyDoubt, aboutOpen + 1}, func(key, value []byte) bool {
+		next = append(next, m.parseDoubt(key, value))
+		return len(next) < ResolveLostMax
+	})
+	if err != nil {
+		m.fail(err)
+		return
+	}
+	by := Act{Verb: VerbResolve, Operator: decision.Operator, Reason: decision.Reason}
+	for _, d := range next {
+		if p, _ := m.Payment(d.ID); d.Booking == nil && p.Changed <= Millis(decision.UnbookedUntilMs) {
+			m.decideDoubt(d, decision, &by)
+		}
+	}
+	if len(next) < ResolveLostMax {
+		m.delete([]byte{keyUnbooked})
+		return
+	}
+	m.keepUnbooked(decision, next[len(next)-1].ID)
+	out.Verdict = TooMany
 }
 
 func (m *Machine) decideDoubt(d *Doubt, c *command.ResolveLost, by *Act) {
@@ -96,6 +149,8 @@ func (m *Machine) decideDoubt(d *Doubt, c *command.ResolveLost, by *Act) {
 func lostDecisionDetail(c *command.ResolveLost) string {
 	about := fmt.Sprint("payment ", PaymentID(c.PaymentIds[0]))
 	switch {
+	case c.UnbookedUntilMs != 0:
+		about = "all unbooked payments"
 	case len(c.PaymentIds) > 1:
 		about = fmt.Sprint(len(c.PaymentIds), " payments")
 	case len(c.Mandate) > 0:

@@ -43,7 +43,8 @@ type Machine struct {
 	changes   []Change
 	events    []byte // see Events
 	command   *Command
-	approver  string // the second operator, while an approved request is applied
+	stopped   []CustomerID // see stopAccepted
+	approver  string       // the second operator, while an approved request is applied
 	found     found
 	text      []byte // of a mandate, or of an original that is refunded
 	key       []byte
@@ -92,6 +93,7 @@ type tables struct {
 	line     lineState
 	lanes    []LanePlaces // ordered by lane
 
+	backlogGuard   BacklogGuard
 	reconciliation reconciliation
 	proposals      []Proposal // oldest first; replaced as a whole
 
@@ -251,7 +253,9 @@ func (m *Machine) applyOnce(c *Command, out *Result) {
 	} else {
 		m.command = c
 		before := m.baseline()
+		m.stopped = m.stopped[:0] // KeepProtections must stop nothing: the bank may have booked those payments
 		kind.apply(m, c, out)
+		m.rejectStopped()
 		m.dropOutdated(&before)
 		m.command = nil
 	}
@@ -313,6 +317,9 @@ func (m *Machine) move(to State, reason Reason) {
 		m.outdateDecision(f.rec.id, "the payment has changed, and is now "+to.String())
 	}
 	m.leaveLine()
+	if f.rec.inBacklog() {
+		m.leaveBacklog()
+	}
 	f.rec.refused = false
 	m.open.move(f.slot, f.rec.customer, from, to)
 	f.rec.state, f.rec.reason, f.rec.changed = to, reason, m.now
@@ -401,6 +408,7 @@ const (
 	keyAgreement   = 'G' // + id: empty value; a mandate that was imported, for good
 	keyImport      = 'R' // + link: a file of mandates that may be imported
 	keyLastBackup  = 'B' // when the last backup was sent
+	keyUnbooked    = 'X' // a ResolveLost that is still being carried out
 	keyRestore     = 'T' // a restoreMark
 	keySeats       = 'Z' // the core's unloaded latency, and the configured seats
 	keyUptime      = 'z' // when the bank has run
@@ -510,6 +518,9 @@ func (m *Machine) bumpEpoch(c *command.BumpEpoch, out *Result) {
 	m.references = max(m.references, c.GetReferencesAbove())
 	if m.version >= VersionRestore && c.GetRestoredAtMs() != 0 {
 		m.skipNumbers(Millis(c.RestoredAtMs))
+	}
+	if m.newest >= VersionBacklog { // that decision knew nothing of what this restore leaves in doubt
+		m.delete([]byte{keyUnbooked})
 	}
 	m.dropRequests("the journal was restored, so it may have been decided already", func(*Command) bool { return true })
 	if m.version >= VersionTokens && len(m.members.Tokens) > 0 {

@@ -19,10 +19,11 @@ type openTable struct {
 	granted     int
 	byCustomer  map[CustomerID]uint32 // the newest granted payment of each customer
 	byState     [StateReversing + 1]uint64
+	backlog     backlogIndex
 }
 
 // link holds a slot's position in the derived orders: heap while the payment is received, the others once it is
-// granted. before and after link all granted payments, older and newer those of one customer.
+// granted. before and after link all granted payments, older and newer those of one customer. For accepted ones, see backlogIndex.
 type link struct{ heap, before, after, older, newer uint32 }
 
 type due struct {
@@ -31,7 +32,7 @@ type due struct {
 }
 
 func newOpenTable() openTable {
-	return openTable{index: make(map[PaymentID]uint32), byCustomer: make(map[CustomerID]uint32)}
+	return openTable{index: make(map[PaymentID]uint32), byCustomer: make(map[CustomerID]uint32), backlog: newBacklogIndex()}
 }
 
 func (t *openTable) len() int { return len(t.index) }
@@ -48,10 +49,14 @@ func (t *openTable) insert(r *paymentRecord, text []byte) uint32 {
 	}
 	t.byState[r.state]++
 	if r.state == StateReceived {
-		t.expiry = append(t.expiry, due{r.expires, slot})
-		t.rise(len(t.expiry) - 1)
+		t.expireAt(slot, r.expires)
 	}
 	return slot
+}
+
+func (t *openTable) expireAt(slot uint32, at Millis) {
+	t.expiry = append(t.expiry, due{at, slot})
+	t.rise(len(t.expiry) - 1)
 }
 
 // text appends the payment's texts to to.

@@ -18,7 +18,7 @@ func (m *Machine) announce(r *paymentRecord, from State) {
 		wanted = r.state.Final()
 	}
 	if wanted {
-		m.addNotice(Notice{Partner: r.partner, Payment: r.id, Version: r.version, State: r.state, Reason: r.reason})
+		m.addNotice(Notice{Partner: r.partner, Payment: r.id, Version: r.version, State: r.state, Reason: r.reason.Shown(r.kind)})
 	}
 }
 

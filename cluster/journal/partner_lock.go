@@ -75,11 +75,11 @@ var errUnlock = errors.New("the time of a partner's unlock is damaged")
 
 // stopsClick reports whether a partner is locked, or has been since a confirmation began to wait. Its customer may have been
 // told that the payment cannot be made, so an unlock must not bring the confirmation back.
-func (m *Machine) stopsClick(id PartnerID, c *command.Authorise) bool {
+func (m *Machine) stopsClick(id PartnerID, clicked Millis) bool {
 	if m.partnerIndex[id].locked() {
 		return true
 	}
-	if c.ClickedMs == 0 {
+	if clicked == 0 {
 		return false
 	}
 	var unlocked int64
@@ -93,7 +93,7 @@ func (m *Machine) stopsClick(id PartnerID, c *command.Authorise) bool {
 	if err != nil {
 		m.fail(err)
 	}
-	return unlocked != 0 && c.ClickedMs < unlocked
+	return unlocked != 0 && clicked < Millis(unlocked)
 }
 
 // LockedOut reports whether operators have locked the partner, or it has no certificate.

@@ -176,7 +176,7 @@ func TestRecordedJournalWithAnUnlockAndAChangeOfTheClocks(t *testing.T) {
 	if c, _ := m.CustomerByID(281); len(c.DailyLimits) != 1 || c.DailyLimits[0].Offset != winter {
 		t.Errorf("the recorded limits are %+v", c.DailyLimits)
 	}
-	if !m.stopsClick(71, &command.Authorise{ClickedMs: int64(m.Now() - hour)}) {
+	if !m.stopsClick(71, m.Now()-hour) {
 		t.Error("a click from before the recorded unlock counts")
 	}
 }

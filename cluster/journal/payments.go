@@ -13,6 +13,9 @@ import (
 func (m *Machine) create(c *command.CreatePayment, out *Result) {
 	var r paymentRecord
 	if partner := m.checkCreate(c, KindRedirect, &r, out); partner != nil {
+		if r.bookBy != 0 {
+			m.needs(VersionBacklog)
+		}
 		m.receive(c, &r, partner, out)
 		m.changes = append(m.changes, Change{Payment: r.id, To: StateReceived, Version: 1})
 		m.emitPayment(&r)
@@ -43,7 +46,7 @@ func (m *Machine) checkCreate(c *command.CreatePayment, kind Kind, r *paymentRec
 		out.Verdict = PartnerLocked
 		return nil
 	}
-	if !m.newRecord(c, r) {
+	if !m.newRecord(c, r) || !m.takeBookBy(c, kind, r) {
 		out.Verdict = BadCommand
 		return nil
 	}
@@ -160,6 +163,16 @@ func (m *Machine) newRecord(c *command.CreatePayment, r *paymentRecord) bool {
 	return true
 }
 
+// takeBookBy gives a new payment its bookBy, and reports whether that is within its range.
+func (m *Machine) takeBookBy(c *command.CreatePayment, kind Kind, r *paymentRecord) bool {
+	if c.BookByMs == 0 || m.version < VersionBacklog {
+		return true
+	}
+	r.bookBy = Millis(c.BookByMs)
+	latest := min(m.now+m.limits.ExpiresAfter+m.limits.ClockSlack, stampMax)
+	return kind == KindRedirect && r.expires <= r.bookBy && r.bookBy <= latest
+}
+
 func appendCreateTexts(to []byte, c *command.CreatePayment) []byte {
 	to = appendText(appendText(to, c.CreditorAccount), c.CreditorName)
 	to = appendText(appendText(to, c.EndToEndId), c.Remittance)
@@ -168,7 +181,7 @@ func appendCreateTexts(to []byte, c *command.CreatePayment) []byte {
 }
 
 // noticesMax is the number of times an open payment can still change: to authorised, in doubt, reversing, and a final
-// state.
+// state. An acceptance is not reserved for: without room for its notice, it is refused.
 const noticesMax = 4
 
 // reserveOf returns a tenth of a limit, rounded up.
@@ -214,7 +227,7 @@ func (m *Machine) finishedTotal() (n uint64) {
 	return n
 }
 
-// cancel ends a payment that has not been confirmed. Partner 0 stands for the customer, and for a restore.
+// cancel ends a payment that has not been granted. Partner 0 stands for the customer, and for a restore.
 func (m *Machine) cancel(c *command.CancelPayment, out *Result) {
 	if !m.find(c.GetPaymentId(), out) {
 		return
@@ -234,10 +247,7 @@ func (m *Machine) cancel(c *command.CancelPayment, out *Result) {
 		if from := &m.reconciliation.lostFrom; reason == ReasonRestored && *from != 0 { // it may be pruned while it is in doubt
 			*from = min(*from, r.id.Made())
 		}
-		m.move(StateCancelled, reason)
-		if m.version >= VersionRestore && r.awaitsOutcome() {
-			m.putDoubtRecord(&Doubt{ID: r.id, Open: true})
-		}
+		m.endReceived(StateCancelled, reason)
 		m.answer(Done, out)
 	case r.state == StateCancelled && r.reason == reason:
 		m.answer(Done, out)
@@ -246,7 +256,23 @@ func (m *Machine) cancel(c *command.CancelPayment, out *Result) {
 	}
 }
 
-// expire ends payments that were not confirmed in time. It skips payments that are not in state received or have not
+// endReceived ends the found payment before its grant. While this journal may be an old copy, an accepted one goes into doubt
+// instead, because the bank may have booked it (rule 10).
+func (m *Machine) endReceived(to State, reason Reason) {
+	r := &m.found.rec
+	mayBeBooked := r.inBacklog() && m.backlogGuard.Active()
+	if mayBeBooked {
+		to = StateCancelled
+		reason = ReasonRestored
+	}
+	m.move(to, reason)
+	keepsRecord := m.version >= VersionRestore || mayBeBooked
+	if keepsRecord && r.awaitsOutcome() {
+		m.putDoubtRecord(&Doubt{ID: r.id, Open: true})
+	}
+}
+
+// expire ends payments that were not granted in time. It skips payments that are not in state received or have not
 // expired yet.
 func (m *Machine) expire(c *command.Expire, out *Result) {
 	if len(c.GetPaymentIds()) > m.limits.ExpireIDs {
@@ -261,7 +287,11 @@ func (m *Machine) expire(c *command.Expire, out *Result) {
 	}
 	var none Result
 	for _, id := range c.GetPaymentIds() {
-		if m.find(id, &none) && m.found.rec.state == StateReceived && m.found.rec.expires <= m.now {
+		switch r := &m.found.rec; {
+		case !m.find(id, &none) || r.state != StateReceived || r.expires > m.now:
+		case r.inBacklog(): // the customer has confirmed it in time
+			m.endReceived(StateRejected, ReasonNotSent)
+		default:
 			m.move(StateExpired, ReasonExpired)
 		}
 	}

@@ -20,6 +20,12 @@ func (p *Payment) ConfirmedBy(customer CustomerID, session Epoch) bool {
 	return p.Granted != 0 && p.Customer == customer && p.SessionEpoch.SamePerson(session)
 }
 
+// AcceptedBy reports whether the person who has this session has had the payment accepted, in any session.
+func (p *Payment) AcceptedBy(customer CustomerID, session Epoch) bool {
+	a := &p.Acceptance
+	return a.At != 0 && a.Customer == customer && a.SessionEpoch.SamePerson(session)
+}
+
 // NeedsPerson reports whether the journal refuses to replace this record by put, because put has another name or user name
 // and none of the accounts, and does not say whether it is about the same person. The verdict is Exists. If credentials are protected, it
 // also refuses another person who has the name or one of the accounts.
@@ -87,6 +93,7 @@ func (m *Machine) forgetPerson(slot uint32, event string) Verdict {
 	m.needs(VersionCores) // earlier versions would show the payments to the next person
 	m.dropTOTP(slot, func(*totpRecord) bool { return true })
 	r := m.editAccessAt(slot)
+	m.revokeSession(r)
 	*r = accessRecord{id: r.id, epoch: last + 1 + m.firstEpoch(), flags: r.flags&flagBlocked | flagEnded}
 	m.delete(appendFactorsKey(nil, r.id))
 	m.keepOtherCodes(r.id, nil)

@@ -76,7 +76,7 @@ func (m *Machine) decidePhone(c *command.RecoverCustomer, out *Result) {
 	m.replaceFactors(&record, c, CredentialPhone.only(replaces))
 	m.putRecord(&record)
 	if replaces {
-		access.flags |= flagEnded
+		m.revokeSession(access)
 	}
 	m.endPhoneDoubt(id)
 	m.audit(act)

@@ -136,7 +136,9 @@ func (m *Machine) pruneKeys(before Millis) (more bool) {
 // renewKey begins a new retention period for the idempotency key of a payment that has not ended, and reports whether it
 // did. Without the key, a partner's repeat would create a second payment while the first may have been debited.
 func (m *Machine) renewKey(key []byte) bool {
-	if m.version < VersionCores || m.open.granted == 0 && m.reconciliation.generation == 0 {
+	doubtsWithoutRestore := m.newest >= VersionBacklog && m.doubts > 0 // see endReceived
+	nothingPending := m.open.granted == 0 && m.reconciliation.generation == 0 && !doubtsWithoutRestore
+	if m.version < VersionCores || nothingPending {
 		return false
 	}
 	m.key = append(append(m.key[:0], keyIdempotency), key...)
@@ -144,7 +146,8 @@ func (m *Machine) renewKey(key []byte) bool {
 		return false
 	}
 	_, pending := m.open.index[PaymentID(m.value)]
-	if !pending && m.keepsDoubts() && PaymentID(m.value).Made() <= m.reconciliation.generation {
+	mayBeInDoubt := doubtsWithoutRestore || PaymentID(m.value).Made() <= m.reconciliation.generation
+	if !pending && m.keepsDoubts() && mayBeInDoubt {
 		m.takeFinished(PaymentID(m.value), func(r *paymentRecord, _ []byte) { pending = r.awaitsOutcome() })
 	}
 	if !pending {

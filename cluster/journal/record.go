@@ -3,6 +3,8 @@ package journal
 import (
 	"encoding/binary"
 	"math"
+
+	"netbank/cluster/journal/command"
 )
 
 // paymentRecord is a payment without its texts. It is a cell of the table of open payments, so it has no pointers.
@@ -36,10 +38,11 @@ type paymentRecord struct {
 	extension
 }
 
-// extension is what recordFormatKinds adds. It is zero for a redirect payment without refunds or a host's reference that is not a receipt yet.
+// extension is what recordFormatKinds adds. It is zero for a redirect payment without refunds, a host's reference or a bookBy that is not a receipt yet.
 type extension struct {
-	parent    PaymentID
-	refunded  int64
+	parent   PaymentID
+	refunded int64
+	lateBooking
 	host      hostReference
 	kind      Kind
 	receipt   bool
@@ -48,6 +51,14 @@ type extension struct {
 
 	contradicted        bool   // see Payment.Contradicted
 	contradictedRefunds uint32 // how many of its refunds are
+}
+
+// lateBooking is what a payment with a bookBy has in addition. From its acceptance on, the record also has its customer, session and account.
+type lateBooking struct {
+	bookBy   Millis
+	accepted Millis // 0 if it was not
+	totpMax  int64  // the limit under which an authenticator's code has confirmed it; 0: none
+	factor   uint8  // a command.Factor
 }
 
 // short is a text of a few bytes, stored in place.
@@ -149,6 +160,14 @@ func (r *paymentRecord) payment(text []byte) Payment {
 		Customer: r.customer, SessionEpoch: r.sessionEpoch, Executor: r.executor(),
 		Kind: r.kind, Parent: r.parent, Refunded: r.refunded, Receipt: r.receipt, Contradicted: r.contradicted,
 	}
+	p.BookBy = r.bookBy
+	if r.accepted != 0 {
+		p.Acceptance = Acceptance{At: r.accepted, Customer: r.customer, SessionEpoch: r.sessionEpoch, Factor: command.Factor(r.factor)}
+		if r.granted == 0 { // programs take a customer for the sign of a grant
+			p.Customer = 0
+			p.SessionEpoch = 0
+		}
+	}
 	var parts [textCount]string
 	rest := all
 	for i := range parts {
@@ -231,6 +250,7 @@ func appendRecord(to []byte, r *paymentRecord, text []byte) []byte {
 	if format == recordFormatKinds {
 		flags := bit(r.receipt) | bit(r.refused)<<1 | bit(r.host != hostReference{})<<2 | bit(r.contradicted)<<3 | bit(r.contradictedRefunds > 0)<<4
 		flags |= bit(r.preferred) << 5
+		flags |= bit(r.bookBy != 0) << 6
 		to = binary.AppendUvarint(append(to, byte(r.kind), flags), uint64(r.refunded))
 		if r.contradictedRefunds > 0 {
 			to = binary.AppendUvarint(to, uint64(r.contradictedRefunds))
@@ -238,6 +258,9 @@ func appendRecord(to []byte, r *paymentRecord, text []byte) []byte {
 		to = append(to, r.host.bytes()...)
 		if r.kind.Express() {
 			to = append(to, r.parent[:]...)
+		}
+		if r.bookBy != 0 {
+			to = appendUints(to, uint64(r.bookBy), uint64(r.accepted), uint64(r.totpMax), uint64(r.factor))
 		}
 	}
 	return to
@@ -293,7 +316,7 @@ func readRecord(b []byte) (r paymentRecord, text []byte, ok bool) {
 	}
 	if format == recordFormatKinds {
 		r.kind = Kind(p.atMost(uint64(KindMandate)))
-		flags := p.atMost(63)
+		flags := p.atMost(127)
 		r.preferred = flags&32 != 0
 		r.receipt, r.refused, r.refunded = flags&1 != 0, flags&2 != 0, int64(p.atMost(uint64(r.minor)))
 		if r.contradicted = flags&8 != 0; flags&16 != 0 {
@@ -306,6 +329,10 @@ func readRecord(b []byte) (r paymentRecord, text []byte, ok bool) {
 		}
 		if r.kind.Express() {
 			copy(r.parent[:], p.bytes(len(r.parent)))
+		}
+		if flags&64 != 0 {
+			r.lateBooking = lateBooking{p.millis(), p.millis(), int64(p.atMost(math.MaxInt64)), uint8(p.atMost(uint64(command.Factor_FACTOR_PASSKEY)))}
+			p.bad = p.bad || r.bookBy == 0 || r.kind != KindRedirect
 		}
 		if r.kind == KindRefund && r.reference != 0 {
 			t.bytes(parentWireChars)

@@ -33,9 +33,9 @@ const (
 	TokenExpired           // Enrol: the token has expired
 	FactorRefused          // the passkey was removed, or its signature counter has not advanced
 	Full                   // CreatePayment: a limit on the payments of all partners together is reached
-	Rejected               // Express: the payment is stored as rejected, with its reason; no seat was taken
+	Rejected               // Express, Book: the payment is stored as rejected, with its reason; no seat was taken
 	OverLimit              // Authorise: the payment exceeds a limit of the bank, or the customer's own daily limit
-	Held                   // Express: the journal was restored from a backup, and its Hold has not ended
+	Held                   // Express: the journal was restored from a backup, and its Hold has not ended. Accept, Book: not at this time
 	NotUpgraded            // the cluster has nodes that do not know the command yet; see VerdictBeforeUpgrade
 	PartnerLocked          // operators have locked the partner, or taken away its last certificate
 	FactorNeeded           // ResetPassword: the code is right, and needs a second factor
@@ -65,7 +65,7 @@ type Result struct {
 
 // Change is a change of a payment's state, for waiting callers, caches and the dispatcher of the outbox. Version is the
 // payment's version after the change. A new payment changes from StateNone, with version 1. If a payment is in doubt for
-// another reason than before, From and To are the same. No notice is sent for either.
+// another reason than before, From and To are the same. No notice is sent for either. They are also the same for an acceptance.
 //
 // With KindMandate it is a change of a mandate, whose status is then Mandate.
 type Change struct {

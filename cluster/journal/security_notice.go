@@ -13,7 +13,8 @@ type SecurityNotice struct {
 	Passkey     string // the name of one that was removed
 }
 
-// SecurityNotice returns false unless the event has changed a customer's access, and a phone is to be told.
+// SecurityNotice returns false unless a phone is to be told of the event: it has changed a customer's access, or ended an accepted
+// payment unpaid.
 func (e *Event) SecurityNotice() (SecurityNotice, bool) {
 	if e.notice == "" {
 		return SecurityNotice{}, false
@@ -26,11 +27,15 @@ func (e *Event) SecurityNotice() (SecurityNotice, bool) {
 // emitNotice records an event of which its customer is told. Call it before the record gets another phone.
 func (m *Machine) emitNotice(e *Event, passkey string) {
 	if m.version >= VersionDecisions { // earlier coordinators could not read the event
-		if c, _ := m.record(e.Customer); len(c.PhoneSealed) > 0 {
-			e.notice = string(appendText(appendText(appendText(nil, string(c.PhoneSealed)), c.Locale), passkey))
-		}
+		m.attachNotice(e, passkey)
 	}
 	m.emit(e)
+}
+
+func (m *Machine) attachNotice(e *Event, passkey string) {
+	if c, _ := m.record(e.Customer); len(c.PhoneSealed) > 0 {
+		e.notice = string(appendText(appendText(appendText(nil, string(c.PhoneSealed)), c.Locale), passkey))
+	}
 }
 
 // noticeNeeds returns the batch version for a customer's command that may call emitNotice.

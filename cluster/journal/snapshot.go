@@ -28,8 +28,8 @@ const (
 	// by authenticator codes, 6 no closed contradictions, 7 no blocked customers, 8 no guesses at codes by message, 9
 	// nothing that a batch of VersionCores has written, 10 nothing of VersionMandates, 11 nothing of VersionStatistics,
 	// 12 nothing of VersionSignIn, 13 no typing time, 14 nothing of VersionSecurity, 15 nothing of VersionArchive,
-	// 16 nothing of VersionRush, 17 nothing of VersionLanes, and 18 nothing of VersionProvider.
-	snapshotVersion = 19
+	// 16 nothing of VersionRush, 17 nothing of VersionLanes, 18 nothing of VersionProvider, and 19 nothing of VersionBacklog.
+	snapshotVersion = 20
 	frameMax        = 64 << 10 // the largest contents of a frame
 	snapshotRecord  = 64 << 10 // the longest record
 )
@@ -103,6 +103,9 @@ const (
 // kindProviderRate is the record of the identity provider's stated rate, since version 29.
 const kindProviderRate = 110
 
+// kindBacklogGuard is the record of an active BacklogGuard, since version 20.
+const kindBacklogGuard = 120
+
 // placeOf returns the rank of a kind in a snapshot.
 func placeOf(kind byte) int {
 	if kind == kindEnd {
@@ -145,6 +148,7 @@ type Live struct {
 	book           book
 	schedule       *Schedule
 	profile        CoreProfile
+	backlogGuard   BacklogGuard
 	counters
 }
 
@@ -172,6 +176,7 @@ func (m *Machine) view() *Live {
 		l.partners = append(l.partners, *p)
 	}
 	l.lanes = m.laneWatermarks()
+	l.backlogGuard = m.backlogGuard
 	l.book = m.book
 	l.book.totals = slices.Clone(m.book.totals)
 	return l
@@ -290,6 +295,7 @@ func (l *Live) write(w *snapshotWriter, byTOTP []countedTOTP) {
 	l.writeLanes(w)
 	writeLineWaitMax(w, l.policy)
 	writeProviderRate(w, l.policy)
+	l.backlogGuard.write(w)
 	w.record(kindEnd, nil)
 }
 

@@ -222,8 +222,10 @@ func (t *tables) read(r *snapshotReader) {
 			ok = t.readLineWaitMax(&p) && ok
 		case kindProviderRate:
 			ok = t.readProviderRate(&p) && ok
+		case kindBacklogGuard:
+			ok = t.backlogGuard.read(&p) && ok
 		case kindEnd:
-			ok = t.requestsMatch() && t.enqueueAll() && t.enlistAll(granted) && t.outboxAddsUp() && ok
+			ok = t.requestsMatch() && t.indexBacklog() && t.enqueueAll() && t.enlistAll(granted) && t.outboxAddsUp() && ok
 		default:
 			ok = false
 		}

@@ -116,8 +116,8 @@ func (m *Machine) editSpent(who spender) *Spent {
 	return &m.spending.cells.edit(slot).Spent
 }
 
-// exceedsBankLimit returns the first of the bank's limits that forbids a payment now, if any does.
-func (m *Machine) exceedsBankLimit(customer CustomerID, session Epoch, r *paymentRecord) (LimitKind, bool) {
+// exceedsBankLimit returns the first of the bank's limits that forbids a payment now, if any does. ahead counts as paid today.
+func (m *Machine) exceedsBankLimit(customer CustomerID, session Epoch, r *paymentRecord, ahead int64) (LimitKind, bool) {
 	if len(m.bankLimits) == 0 {
 		return 0, false
 	}
@@ -126,6 +126,7 @@ func (m *Machine) exceedsBankLimit(customer CustomerID, session Epoch, r *paymen
 		m.editSpent(who) // or each of a partner's rejected debits would read the history again
 	}
 	h := Headroom{Limits: m.limitsOf(customer, string(r.currency[:])), Spent: m.spentBy(who), Until: stampMax}
+	h.Spent.add(KindRedirect, ahead)
 	return h.Exceeded(r.kind, r.minor, m.now)
 }
 

@@ -113,7 +113,7 @@ func (m *Machine) enterChange(from State) {
 		m.addLine(r, text, lineHead{status: StatementSettled, reason: r.reason, correction: listed, effect: 1, daysAgo: ago})
 	case r.state == StateRejected && listed:
 		m.addLine(r, text, lineHead{status: StatementNotCharged, reason: r.reason, correction: true, daysAgo: ago})
-	case r.reason == ReasonRestored && m.version >= VersionRestore:
+	case r.reason == ReasonRestored && (m.version >= VersionRestore || r.accepted != 0):
 		m.putDoubt(r, text, 0, 0)
 	case r.reason == ReasonRestored: // it may have been paid after the backup
 		m.addLine(r, text, lineHead{status: StatementInDoubt, reason: r.reason})

@@ -115,11 +115,11 @@ func causeOf(r *paymentRecord) Cause {
 		return CauseReversed
 	case ReasonDeclined:
 		return CauseDeclined
-	case ReasonSingleLimit, ReasonPeriodLimit, ReasonCustomerLimit, ReasonRefundLimit, ReasonBankPaymentLimit, ReasonBankDayLimit, ReasonBankMandateLimit:
+	case ReasonSingleLimit, ReasonPeriodLimit, ReasonCustomerLimit, ReasonRefundLimit, ReasonBankPaymentLimit, ReasonBankDayLimit, ReasonBankMandateLimit, ReasonTOTPLimit:
 		return CauseOverLimit
 	case ReasonNoMandate:
 		return CauseNoMandate
-	case ReasonBlocked, ReasonNoAccount, ReasonRiskDenied:
+	case ReasonBlocked, ReasonNoAccount, ReasonRiskDenied, ReasonAccessEnded, ReasonPartnerLocked:
 		return CauseBlocked
 	case ReasonNotRefundable, ReasonDisputed:
 		return CauseNotRefundable
@@ -153,7 +153,7 @@ func (m *Machine) countRefusals(c *command.CountRefusals, out *Result) {
 		t.NotCreated += uint64(r.GetNotCreated())
 	}
 	for _, id := range c.GetPaymentIds() {
-		if slot, open := m.open.index[PaymentID(id)]; open && m.open.cells.at(slot).state == StateReceived {
+		if slot, open := m.open.index[PaymentID(id)]; open && m.open.cells.at(slot).awaitsConfirmation() {
 			m.open.cells.edit(slot).refused = true
 		}
 	}

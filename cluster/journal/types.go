@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"netbank/cluster/journal/command"
 )
 
 // Millis is a journal time: milliseconds since 1970-01-01 00:00 UTC. It comes from the leader's stamps, never from a
@@ -107,11 +109,11 @@ type State uint8
 // The states of a payment, each with the status code that partners see.
 const (
 	StateNone       State = iota
-	StateReceived         // RCVD: created, not yet confirmed
+	StateReceived         // RCVD: created, not yet confirmed; ACCP with ReasonAccepted
 	StateAuthorised       // ACSP: granted; it may be inside the core
 	StateSettled          // ACSC: the core has moved the money; final
 	StateRejected         // RJCT: refused by the core or the bank, never sent, or reversed; final
-	StateCancelled        // CANC: cancelled by the partner or the customer before confirmation; final
+	StateCancelled        // CANC: cancelled by the partner or the customer before the grant; final
 	StateExpired          // RJCT: nobody confirmed it in time; final
 	StateInDoubt          // PDNG: the core may or may not have moved the money
 	StateReversing        // PDNG: the decision to reverse is committed; its outcome is awaited
@@ -141,6 +143,14 @@ func (s State) Code() string {
 	return ""
 }
 
+// CodeWith returns the status that partners see of a payment in this state, with this reason.
+func (s State) CodeWith(r Reason) string {
+	if r == ReasonAccepted {
+		return "ACCP"
+	}
+	return s.Shown(r).Code()
+}
+
 func (s State) String() string {
 	names := [...]string{"none", "received", "authorised", "settled", "rejected", "cancelled", "expired", "in-doubt", "reversing"}
 	if int(s) < len(names) {
@@ -156,7 +166,7 @@ type Reason uint8
 const (
 	ReasonNone            Reason = iota
 	ReasonDeclined               // the core refused: see the response code
-	ReasonNotSent                // granted, but never sent to the core: nothing was charged
+	ReasonNotSent                // granted or accepted, but never sent to the core: nothing was charged
 	ReasonExpired                // nobody confirmed in time
 	ReasonByPartner              // cancelled by the partner
 	ReasonByCustomer             // cancelled by the customer
@@ -164,7 +174,7 @@ const (
 	ReasonNoAnswer               // in doubt: the core did not answer in time
 	ReasonCoreUncertain          // in doubt: the core answered with a code that leaves the outcome open
 	ReasonCoreUnavailable        // the core answered that it did nothing (91)
-	ReasonRestored               // cancelled or lost in a restore: it may have been paid after the backup
+	ReasonRestored               // cancelled or lost in a restore, or ended in what may be an old copy: it may have been paid since
 	ReasonCoreDiffers            // in doubt: the core says that it has debited another amount, account or currency
 	ReasonByOperator             // settled or rejected by an operator's decision, after it was in doubt
 	// The reasons for which the journal itself rejects an express payment. Such a payment never reaches the core.
@@ -182,9 +192,26 @@ const (
 	ReasonBankDayLimit
 	ReasonBankMandateLimit
 	ReasonRiskDenied // by the bank's risk check, of a payment, a debit or a consent; see Denial
+	ReasonAccepted   // received: the customer has confirmed it, and it waits in the backlog
+	// Further reasons for which an accepted payment is rejected before its grant.
+	ReasonAccessEnded   // something other than a sign-out has ended the customer's session, or a passkey was removed
+	ReasonTOTPLimit     // above what is left for authenticator codes alone
+	ReasonPartnerLocked // its partner has been locked out since the acceptance
 
-	lastReason = ReasonRiskDenied
+	lastReason = ReasonPartnerLocked
 )
+
+// Shown returns the reason that anybody but the customer and the bank's staff is told. Why the journal has rejected a customer's own
+// payment is that customer's business. The partner of a debit needs to know.
+func (r Reason) Shown(kind Kind) Reason {
+	switch r {
+	case ReasonAccessEnded, ReasonNoAccount, ReasonTOTPLimit, ReasonCustomerLimit, ReasonBankPaymentLimit, ReasonBankDayLimit:
+		if kind == KindRedirect {
+			return ReasonDeclined
+		}
+	}
+	return r
+}
 
 func (r Reason) String() string {
 	names := [...]string{
@@ -192,6 +219,7 @@ func (r Reason) String() string {
 		"core-unavailable", "restored", "core-differs", "resolved-by-operator",
 		"mandate-not-in-force", "single-limit", "period-limit", "customer-limit", "customer-blocked", "account-removed", "not-refundable", "refund-limit",
 		"original-disputed", "bank-payment-limit", "bank-day-limit", "bank-mandate-day-limit", "risk-denied",
+		"accepted", "access-ended", "authenticator-limit", "partner-locked",
 	}
 	if int(r) < len(names) {
 		return names[r]
@@ -269,6 +297,17 @@ type Payment struct {
 	// Contradicted says that a disagreement about it was closed without the operator's word that its state stands. The state then
 	// says nothing about the money. It changes without a new version.
 	Contradicted bool
+	// BookBy is until when the payment may be granted once it is accepted; 0 if it cannot be accepted.
+	BookBy     Millis
+	Acceptance Acceptance // zero unless it was accepted
+}
+
+// Acceptance is a confirmation that was recorded without a seat. Its account is the payment's DebtorAccount.
+type Acceptance struct {
+	At           Millis
+	Customer     CustomerID
+	SessionEpoch Epoch
+	Factor       command.Factor
 }
 
 // Answers holds the last response code of each kind of request, as the core has sent it. All are empty if the answer to

@@ -39,7 +39,8 @@ const (
 	VersionRevisions  = 28 // an approval covers one change; new records can wait; a lock-out voids clicks; limits go by the statements' day; a clean-up is one act
 	VersionProvider   = 29 // customers sign in at the bank's identity provider; the policy states its rate
 	VersionIdentity   = 30 // a recovery at the provider leaves a block of its own; an id that has changed hands does not move there
-	VersionNewest     = VersionIdentity
+	VersionBacklog    = 31 // a confirmed payment can wait in the journal
+	VersionNewest     = VersionBacklog
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
@@ -213,7 +214,17 @@ func closeContradictionsNeeds(c *command.CloseContradictions) versions {
 	return effectiveFrom(VersionArchive)
 }
 
+func resolveLostNeeds(c *command.ResolveLost) versions {
+	if c.GetUnbookedUntilMs() != 0 {
+		return knownFrom(VersionBacklog)
+	}
+	return firstVersion
+}
+
 func createNeeds(c *command.CreatePayment) versions {
+	if c.GetBookByMs() != 0 {
+		return effectiveFrom(VersionBacklog)
+	}
 	if len(c.GetCanonicalHash()) > 0 {
 		return effectiveFrom(VersionSafeguards)
 	}

@@ -89,7 +89,7 @@ func (m *Machine) arrive(c *command.Arrive, out *Result) {
 	r := &m.found.rec
 	needsNoPlace := !m.line.closed && r.place == 0
 	switch {
-	case r.state != StateReceived || r.expires <= m.now || needsNoPlace:
+	case !r.awaitsConfirmation() || r.expires <= m.now || needsNoPlace:
 		m.answer(NotAllowed, out)
 	case r.place != 0:
 		m.answer(Done, out)
@@ -129,7 +129,7 @@ func (m *Machine) enter(c *command.Enter, out *Result) {
 	mustWait := m.line.closed && !hasTurn
 	enteredLately := r.place.entered() != 0 && m.now-r.place.entered() < PassIdle
 	switch {
-	case r.state != StateReceived || r.expires <= m.now || mustWait:
+	case !r.awaitsConfirmation() || r.expires <= m.now || mustWait:
 		m.answer(NotAllowed, out)
 	case !m.line.closed || enteredLately:
 		m.answer(Done, out)

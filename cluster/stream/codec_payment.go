@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
 	"netbank/cluster/stream/wire"
 )
 
@@ -40,6 +41,21 @@ func PutPayment(p *journal.Payment) *wire.Payment {
 		Transmission: p.Wire.Transmission, Stan: p.Wire.STAN, Rrn: p.Wire.RRN, HostReference: p.HostReference,
 		ResponseCode: p.ResponseCode, ApprovalCode: p.ApprovalCode,
 		DebitAnswer: p.Answers.Debit, InquiryAnswer: p.Answers.Inquiry, ReversalAnswer: p.Answers.Reversal,
+		BookByMs: int64(p.BookBy), Acceptance: putAcceptance(&p.Acceptance),
+	}
+}
+
+func putAcceptance(a *journal.Acceptance) *wire.Acceptance {
+	if *a == (journal.Acceptance{}) {
+		return nil
+	}
+	return &wire.Acceptance{AtMs: int64(a.At), Customer: uint64(a.Customer), SessionEpoch: uint64(a.SessionEpoch), Factor: int32(a.Factor)}
+}
+
+func takeAcceptance(w *wire.Acceptance) journal.Acceptance {
+	return journal.Acceptance{
+		At: journal.Millis(w.GetAtMs()), Customer: journal.CustomerID(w.GetCustomer()), SessionEpoch: journal.Epoch(w.GetSessionEpoch()),
+		Factor: command.Factor(w.GetFactor()),
 	}
 }
 
@@ -71,6 +87,7 @@ func TakePayment(w *wire.Payment) (journal.Payment, error) {
 		Wire:         journal.WireIdentity{Transmission: w.Transmission, STAN: w.Stan, RRN: w.Rrn},
 		ResponseCode: w.ResponseCode, ApprovalCode: w.ApprovalCode, HostReference: w.HostReference,
 		Answers: journal.Answers{Debit: w.DebitAnswer, Inquiry: w.InquiryAnswer, Reversal: w.ReversalAnswer},
+		BookBy:  journal.Millis(w.BookByMs), Acceptance: takeAcceptance(w.Acceptance),
 	}, nil
 }
 

@@ -238,6 +238,62 @@ func (Factor) EnumDescriptor() ([]byte, []int) {
 	return file_journal_proto_rawDescGZIP(), []int{3}
 }
 
+// BacklogCheck is a step by which a restarted bank finds out whether it may book its backlog.
+type BacklogCheck int32
+
+const (
+	BacklogCheck_BACKLOG_CHECK_UNSPECIFIED     BacklogCheck = 0
+	BacklogCheck_BACKLOG_CHECK_RESTARTED       BacklogCheck = 1 // all coordinators were down, so this journal may be an old copy
+	BacklogCheck_BACKLOG_CHECK_BRIEFLY_DOWN    BacklogCheck = 2 // the archive was current until shortly before the start
+	BacklogCheck_BACKLOG_CHECK_LONG_DOWN       BacklogCheck = 3 // it was not, or does not tell: the backlog waits for ReleaseBacklog
+	BacklogCheck_BACKLOG_CHECK_ARCHIVE_CURRENT BacklogCheck = 4 // after one of these two, the archive has caught up with this journal
+)
+
+// Enum value maps for BacklogCheck.
+var (
+	BacklogCheck_name = map[int32]string{
+		0: "BACKLOG_CHECK_UNSPECIFIED",
+		1: "BACKLOG_CHECK_RESTARTED",
+		2: "BACKLOG_CHECK_BRIEFLY_DOWN",
+		3: "BACKLOG_CHECK_LONG_DOWN",
+		4: "BACKLOG_CHECK_ARCHIVE_CURRENT",
+	}
+	BacklogCheck_value = map[string]int32{
+		"BACKLOG_CHECK_UNSPECIFIED":     0,
+		"BACKLOG_CHECK_RESTARTED":       1,
+		"BACKLOG_CHECK_BRIEFLY_DOWN":    2,
+		"BACKLOG_CHECK_LONG_DOWN":       3,
+		"BACKLOG_CHECK_ARCHIVE_CURRENT": 4,
+	}
+)
+
+func (x BacklogCheck) Enum() *BacklogCheck {
+	p := new(BacklogCheck)
+	*p = x
+	return p
+}
+
+func (x BacklogCheck) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (BacklogCheck) Descriptor() protoreflect.EnumDescriptor {
+	return file_journal_proto_enumTypes[4].Descriptor()
+}
+
+func (BacklogCheck) Type() protoreflect.EnumType {
+	return &file_journal_proto_enumTypes[4]
+}
+
+func (x BacklogCheck) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use BacklogCheck.Descriptor instead.
+func (BacklogCheck) EnumDescriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{4}
+}
+
 type Outcome int32
 
 const (
@@ -277,11 +333,11 @@ func (x Outcome) String() string {
 }
 
 func (Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[4].Descriptor()
+	return file_journal_proto_enumTypes[5].Descriptor()
 }
 
 func (Outcome) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[4]
+	return &file_journal_proto_enumTypes[5]
 }
 
 func (x Outcome) Number() protoreflect.EnumNumber {
@@ -290,7 +346,7 @@ func (x Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Outcome.Descriptor instead.
 func (Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{4}
+	return file_journal_proto_rawDescGZIP(), []int{5}
 }
 
 type Source int32
@@ -329,11 +385,11 @@ func (x Source) String() string {
 }
 
 func (Source) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[5].Descriptor()
+	return file_journal_proto_enumTypes[6].Descriptor()
 }
 
 func (Source) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[5]
+	return &file_journal_proto_enumTypes[6]
 }
 
 func (x Source) Number() protoreflect.EnumNumber {
@@ -342,7 +398,7 @@ func (x Source) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Source.Descriptor instead.
 func (Source) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{5}
+	return file_journal_proto_rawDescGZIP(), []int{6}
 }
 
 type Delivery int32
@@ -383,11 +439,11 @@ func (x Delivery) String() string {
 }
 
 func (Delivery) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[6].Descriptor()
+	return file_journal_proto_enumTypes[7].Descriptor()
 }
 
 func (Delivery) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[6]
+	return &file_journal_proto_enumTypes[7]
 }
 
 func (x Delivery) Number() protoreflect.EnumNumber {
@@ -396,7 +452,7 @@ func (x Delivery) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Delivery.Descriptor instead.
 func (Delivery) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{6}
+	return file_journal_proto_rawDescGZIP(), []int{7}
 }
 
 type Role int32
@@ -432,11 +488,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[7].Descriptor()
+	return file_journal_proto_enumTypes[8].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[7]
+	return &file_journal_proto_enumTypes[8]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -445,7 +501,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{7}
+	return file_journal_proto_rawDescGZIP(), []int{8}
 }
 
 // Lever is a setting that operators move and the leader carries out.
@@ -482,11 +538,11 @@ func (x Lever) String() string {
 }
 
 func (Lever) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[8].Descriptor()
+	return file_journal_proto_enumTypes[9].Descriptor()
 }
 
 func (Lever) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[8]
+	return &file_journal_proto_enumTypes[9]
 }
 
 func (x Lever) Number() protoreflect.EnumNumber {
@@ -495,7 +551,7 @@ func (x Lever) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Lever.Descriptor instead.
 func (Lever) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{8}
+	return file_journal_proto_rawDescGZIP(), []int{9}
 }
 
 // A secret in the journal that is sealed under the key-encryption key.
@@ -544,11 +600,11 @@ func (x Secret) String() string {
 }
 
 func (Secret) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[9].Descriptor()
+	return file_journal_proto_enumTypes[10].Descriptor()
 }
 
 func (Secret) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[9]
+	return &file_journal_proto_enumTypes[10]
 }
 
 func (x Secret) Number() protoreflect.EnumNumber {
@@ -557,7 +613,7 @@ func (x Secret) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Secret.Descriptor instead.
 func (Secret) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{9}
+	return file_journal_proto_rawDescGZIP(), []int{10}
 }
 
 // Batch is one Raft log entry. It contains the commands that the leader collected while earlier entries were being
@@ -755,6 +811,11 @@ type Command struct {
 	//	*Command_RehashPassword
 	//	*Command_SignInByPasskey
 	//	*Command_SignInByProvider
+	//	*Command_Accept
+	//	*Command_Book
+	//	*Command_CheckBacklog
+	//	*Command_ReleaseBacklog
+	//	*Command_EndUnbooked
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1767,6 +1828,51 @@ func (x *Command) GetSignInByProvider() *SignInByProvider {
 	return nil
 }
 
+func (x *Command) GetAccept() *Accept {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Accept); ok {
+			return x.Accept
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetBook() *Book {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Book); ok {
+			return x.Book
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetCheckBacklog() *CheckBacklog {
+	if x != nil {
+		if x, ok := x.Body.(*Command_CheckBacklog); ok {
+			return x.CheckBacklog
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetReleaseBacklog() *ReleaseBacklog {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ReleaseBacklog); ok {
+			return x.ReleaseBacklog
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetEndUnbooked() *EndUnbooked {
+	if x != nil {
+		if x, ok := x.Body.(*Command_EndUnbooked); ok {
+			return x.EndUnbooked
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -2199,6 +2305,26 @@ type Command_SignInByProvider struct {
 	SignInByProvider *SignInByProvider `protobuf:"bytes,270,opt,name=sign_in_by_provider,json=signInByProvider,proto3,oneof"`
 }
 
+type Command_Accept struct {
+	Accept *Accept `protobuf:"bytes,280,opt,name=accept,proto3,oneof"`
+}
+
+type Command_Book struct {
+	Book *Book `protobuf:"bytes,281,opt,name=book,proto3,oneof"`
+}
+
+type Command_CheckBacklog struct {
+	CheckBacklog *CheckBacklog `protobuf:"bytes,282,opt,name=check_backlog,json=checkBacklog,proto3,oneof"`
+}
+
+type Command_ReleaseBacklog struct {
+	ReleaseBacklog *ReleaseBacklog `protobuf:"bytes,283,opt,name=release_backlog,json=releaseBacklog,proto3,oneof"`
+}
+
+type Command_EndUnbooked struct {
+	EndUnbooked *EndUnbooked `protobuf:"bytes,284,opt,name=end_unbooked,json=endUnbooked,proto3,oneof"`
+}
+
 func (*Command_PutPartner) isCommand_Body() {}
 
 func (*Command_LockPartner) isCommand_Body() {}
@@ -2412,6 +2538,16 @@ func (*Command_RehashPassword) isCommand_Body() {}
 func (*Command_SignInByPasskey) isCommand_Body() {}
 
 func (*Command_SignInByProvider) isCommand_Body() {}
+
+func (*Command_Accept) isCommand_Body() {}
+
+func (*Command_Book) isCommand_Body() {}
+
+func (*Command_CheckBacklog) isCommand_Body() {}
+
+func (*Command_ReleaseBacklog) isCommand_Body() {}
+
+func (*Command_EndUnbooked) isCommand_Body() {}
 
 // PutPartner adds a partner, or replaces the one with the same id.
 type PutPartner struct {
@@ -3857,6 +3993,7 @@ type CreatePayment struct {
 	ExpiresMs       int64                  `protobuf:"varint,15,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
 	DebtorIban      bool                   `protobuf:"varint,16,opt,name=debtor_iban,json=debtorIban,proto3" json:"debtor_iban,omitempty"`         // debtor_account is an IBAN, and stands for the account that has it; ignored before Batch.version 17
 	CanonicalHash   []byte                 `protobuf:"bytes,17,opt,name=canonical_hash,json=canonicalHash,proto3" json:"canonical_hash,omitempty"` // like request_hash, with the JSON in canonical form; not stored before Batch.version 25
+	BookByMs        int64                  `protobuf:"varint,18,opt,name=book_by_ms,json=bookByMs,proto3" json:"book_by_ms,omitempty"`             // until when an accepted payment may be granted; 0: it cannot be accepted. Ignored before Batch.version 31
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -4008,6 +4145,13 @@ func (x *CreatePayment) GetCanonicalHash() []byte {
 		return x.CanonicalHash
 	}
 	return nil
+}
+
+func (x *CreatePayment) GetBookByMs() int64 {
+	if x != nil {
+		return x.BookByMs
+	}
+	return 0
 }
 
 type CancelPayment struct {
@@ -4443,6 +4587,255 @@ func (x *Proof) GetSynced() bool {
 	return false
 }
 
+// Accept records a customer's confirmation without a seat. The payment then waits in the backlog for Book.
+type Accept struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Confirmation  *Authorise             `protobuf:"bytes,1,opt,name=confirmation,proto3" json:"confirmation,omitempty"` // its clicked_ms must be 0
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Accept) Reset() {
+	*x = Accept{}
+	mi := &file_journal_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Accept) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Accept) ProtoMessage() {}
+
+func (x *Accept) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Accept.ProtoReflect.Descriptor instead.
+func (*Accept) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *Accept) GetConfirmation() *Authorise {
+	if x != nil {
+		return x.Confirmation
+	}
+	return nil
+}
+
+// Book grants an accepted payment. Only the leader proposes it, and names itself as the executor.
+type Book struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PaymentId     []byte                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
+	Node          uint32                 `protobuf:"varint,2,opt,name=node,proto3" json:"node,omitempty"`
+	Incarnation   uint64                 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Book) Reset() {
+	*x = Book{}
+	mi := &file_journal_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Book) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Book) ProtoMessage() {}
+
+func (x *Book) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Book.ProtoReflect.Descriptor instead.
+func (*Book) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *Book) GetPaymentId() []byte {
+	if x != nil {
+		return x.PaymentId
+	}
+	return nil
+}
+
+func (x *Book) GetNode() uint32 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *Book) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
+// CheckBacklog records such a step. Only the leader proposes it.
+type CheckBacklog struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Step          BacklogCheck           `protobuf:"varint,1,opt,name=step,proto3,enum=netbank.journal.BacklogCheck" json:"step,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckBacklog) Reset() {
+	*x = CheckBacklog{}
+	mi := &file_journal_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckBacklog) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckBacklog) ProtoMessage() {}
+
+func (x *CheckBacklog) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckBacklog.ProtoReflect.Descriptor instead.
+func (*CheckBacklog) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *CheckBacklog) GetStep() BacklogCheck {
+	if x != nil {
+		return x.Step
+	}
+	return BacklogCheck_BACKLOG_CHECK_UNSPECIFIED
+}
+
+// ReleaseBacklog is an operator's word that this journal is the bank's newest, so that its backlog may be booked.
+type ReleaseBacklog struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
+	Alone         bool                   `protobuf:"varint,3,opt,name=alone,proto3" json:"alone,omitempty"` // the bank has no second operator who could approve it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleaseBacklog) Reset() {
+	*x = ReleaseBacklog{}
+	mi := &file_journal_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleaseBacklog) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleaseBacklog) ProtoMessage() {}
+
+func (x *ReleaseBacklog) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleaseBacklog.ProtoReflect.Descriptor instead.
+func (*ReleaseBacklog) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *ReleaseBacklog) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ReleaseBacklog) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+func (x *ReleaseBacklog) GetAlone() bool {
+	if x != nil {
+		return x.Alone
+	}
+	return false
+}
+
+// EndUnbooked ends the next payments of a ResolveLost with unbooked_until_ms.
+type EndUnbooked struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndUnbooked) Reset() {
+	*x = EndUnbooked{}
+	mi := &file_journal_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndUnbooked) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndUnbooked) ProtoMessage() {}
+
+func (x *EndUnbooked) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndUnbooked.ProtoReflect.Descriptor instead.
+func (*EndUnbooked) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{27}
+}
+
 // NotSent says that the executor has not sent this payment and never will. Since no other process may send it, the
 // payment is rejected.
 type NotSent struct {
@@ -4456,7 +4849,7 @@ type NotSent struct {
 
 func (x *NotSent) Reset() {
 	*x = NotSent{}
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4468,7 +4861,7 @@ func (x *NotSent) String() string {
 func (*NotSent) ProtoMessage() {}
 
 func (x *NotSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4481,7 +4874,7 @@ func (x *NotSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotSent.ProtoReflect.Descriptor instead.
 func (*NotSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{23}
+	return file_journal_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *NotSent) GetPaymentId() []byte {
@@ -4529,7 +4922,7 @@ type Settle struct {
 
 func (x *Settle) Reset() {
 	*x = Settle{}
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4541,7 +4934,7 @@ func (x *Settle) String() string {
 func (*Settle) ProtoMessage() {}
 
 func (x *Settle) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4554,7 +4947,7 @@ func (x *Settle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settle.ProtoReflect.Descriptor instead.
 func (*Settle) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{24}
+	return file_journal_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Settle) GetPaymentId() []byte {
@@ -4632,7 +5025,7 @@ type RecordAnswer struct {
 
 func (x *RecordAnswer) Reset() {
 	*x = RecordAnswer{}
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4644,7 +5037,7 @@ func (x *RecordAnswer) String() string {
 func (*RecordAnswer) ProtoMessage() {}
 
 func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4657,7 +5050,7 @@ func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAnswer.ProtoReflect.Descriptor instead.
 func (*RecordAnswer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{25}
+	return file_journal_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RecordAnswer) GetPaymentId() []byte {
@@ -4699,7 +5092,7 @@ type Recheck struct {
 
 func (x *Recheck) Reset() {
 	*x = Recheck{}
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4711,7 +5104,7 @@ func (x *Recheck) String() string {
 func (*Recheck) ProtoMessage() {}
 
 func (x *Recheck) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4724,7 +5117,7 @@ func (x *Recheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recheck.ProtoReflect.Descriptor instead.
 func (*Recheck) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{26}
+	return file_journal_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Recheck) GetPaymentId() []byte {
@@ -4786,7 +5179,7 @@ type MarkInDoubt struct {
 
 func (x *MarkInDoubt) Reset() {
 	*x = MarkInDoubt{}
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4798,7 +5191,7 @@ func (x *MarkInDoubt) String() string {
 func (*MarkInDoubt) ProtoMessage() {}
 
 func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4811,7 +5204,7 @@ func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkInDoubt.ProtoReflect.Descriptor instead.
 func (*MarkInDoubt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{27}
+	return file_journal_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *MarkInDoubt) GetPaymentId() []byte {
@@ -4832,7 +5225,7 @@ type BeginReversal struct {
 
 func (x *BeginReversal) Reset() {
 	*x = BeginReversal{}
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4844,7 +5237,7 @@ func (x *BeginReversal) String() string {
 func (*BeginReversal) ProtoMessage() {}
 
 func (x *BeginReversal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4857,7 +5250,7 @@ func (x *BeginReversal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginReversal.ProtoReflect.Descriptor instead.
 func (*BeginReversal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{28}
+	return file_journal_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *BeginReversal) GetPaymentId() []byte {
@@ -4881,7 +5274,7 @@ type Reversed struct {
 
 func (x *Reversed) Reset() {
 	*x = Reversed{}
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4893,7 +5286,7 @@ func (x *Reversed) String() string {
 func (*Reversed) ProtoMessage() {}
 
 func (x *Reversed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4906,7 +5299,7 @@ func (x *Reversed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reversed.ProtoReflect.Descriptor instead.
 func (*Reversed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{29}
+	return file_journal_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Reversed) GetPaymentId() []byte {
@@ -4946,7 +5339,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4958,7 +5351,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4971,7 +5364,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{30}
+	return file_journal_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Expire) GetPaymentIds() [][]byte {
@@ -4999,7 +5392,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5011,7 +5404,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5024,7 +5417,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{31}
+	return file_journal_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Attempt) GetCustomer() uint64 {
@@ -5079,7 +5472,7 @@ type NoteFailures struct {
 
 func (x *NoteFailures) Reset() {
 	*x = NoteFailures{}
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5091,7 +5484,7 @@ func (x *NoteFailures) String() string {
 func (*NoteFailures) ProtoMessage() {}
 
 func (x *NoteFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5104,7 +5497,7 @@ func (x *NoteFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteFailures.ProtoReflect.Descriptor instead.
 func (*NoteFailures) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{32}
+	return file_journal_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *NoteFailures) GetFailures() []*Attempt {
@@ -5125,7 +5518,7 @@ type NoticesSent struct {
 
 func (x *NoticesSent) Reset() {
 	*x = NoticesSent{}
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5137,7 +5530,7 @@ func (x *NoticesSent) String() string {
 func (*NoticesSent) ProtoMessage() {}
 
 func (x *NoticesSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5150,7 +5543,7 @@ func (x *NoticesSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticesSent.ProtoReflect.Descriptor instead.
 func (*NoticesSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{33}
+	return file_journal_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *NoticesSent) GetQueue() uint32 {
@@ -5190,7 +5583,7 @@ type FactorPassed struct {
 
 func (x *FactorPassed) Reset() {
 	*x = FactorPassed{}
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5202,7 +5595,7 @@ func (x *FactorPassed) String() string {
 func (*FactorPassed) ProtoMessage() {}
 
 func (x *FactorPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5215,7 +5608,7 @@ func (x *FactorPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactorPassed.ProtoReflect.Descriptor instead.
 func (*FactorPassed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{34}
+	return file_journal_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FactorPassed) GetCustomer() uint64 {
@@ -5281,7 +5674,7 @@ type SignIn struct {
 
 func (x *SignIn) Reset() {
 	*x = SignIn{}
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5293,7 +5686,7 @@ func (x *SignIn) String() string {
 func (*SignIn) ProtoMessage() {}
 
 func (x *SignIn) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5306,7 +5699,7 @@ func (x *SignIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
 func (*SignIn) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{35}
+	return file_journal_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SignIn) GetCustomer() uint64 {
@@ -5346,7 +5739,7 @@ type ChangePassword struct {
 
 func (x *ChangePassword) Reset() {
 	*x = ChangePassword{}
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5358,7 +5751,7 @@ func (x *ChangePassword) String() string {
 func (*ChangePassword) ProtoMessage() {}
 
 func (x *ChangePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5371,7 +5764,7 @@ func (x *ChangePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePassword.ProtoReflect.Descriptor instead.
 func (*ChangePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{36}
+	return file_journal_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ChangePassword) GetCustomer() uint64 {
@@ -5427,7 +5820,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5439,7 +5832,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5452,7 +5845,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{37}
+	return file_journal_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ResetPassword) GetCustomer() uint64 {
@@ -5525,7 +5918,7 @@ type IssueResetCode struct {
 
 func (x *IssueResetCode) Reset() {
 	*x = IssueResetCode{}
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5537,7 +5930,7 @@ func (x *IssueResetCode) String() string {
 func (*IssueResetCode) ProtoMessage() {}
 
 func (x *IssueResetCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5550,7 +5943,7 @@ func (x *IssueResetCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueResetCode.ProtoReflect.Descriptor instead.
 func (*IssueResetCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{38}
+	return file_journal_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *IssueResetCode) GetCustomer() uint64 {
@@ -5603,7 +5996,7 @@ type ResetGuard struct {
 
 func (x *ResetGuard) Reset() {
 	*x = ResetGuard{}
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5615,7 +6008,7 @@ func (x *ResetGuard) String() string {
 func (*ResetGuard) ProtoMessage() {}
 
 func (x *ResetGuard) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5628,7 +6021,7 @@ func (x *ResetGuard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetGuard.ProtoReflect.Descriptor instead.
 func (*ResetGuard) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{39}
+	return file_journal_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ResetGuard) GetChangedMs() int64 {
@@ -5683,7 +6076,7 @@ type UnlockPassword struct {
 
 func (x *UnlockPassword) Reset() {
 	*x = UnlockPassword{}
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5695,7 +6088,7 @@ func (x *UnlockPassword) String() string {
 func (*UnlockPassword) ProtoMessage() {}
 
 func (x *UnlockPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5708,7 +6101,7 @@ func (x *UnlockPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPassword.ProtoReflect.Descriptor instead.
 func (*UnlockPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{40}
+	return file_journal_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *UnlockPassword) GetCustomer() uint64 {
@@ -5735,7 +6128,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5747,7 +6140,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5760,7 +6153,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{41}
+	return file_journal_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Freeze) GetCustomer() uint64 {
@@ -5824,7 +6217,7 @@ type RehashPassword struct {
 
 func (x *RehashPassword) Reset() {
 	*x = RehashPassword{}
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5836,7 +6229,7 @@ func (x *RehashPassword) String() string {
 func (*RehashPassword) ProtoMessage() {}
 
 func (x *RehashPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5849,7 +6242,7 @@ func (x *RehashPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RehashPassword.ProtoReflect.Descriptor instead.
 func (*RehashPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{42}
+	return file_journal_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RehashPassword) GetCustomer() uint64 {
@@ -5883,7 +6276,7 @@ type EndSession struct {
 
 func (x *EndSession) Reset() {
 	*x = EndSession{}
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5895,7 +6288,7 @@ func (x *EndSession) String() string {
 func (*EndSession) ProtoMessage() {}
 
 func (x *EndSession) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5908,7 +6301,7 @@ func (x *EndSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndSession.ProtoReflect.Descriptor instead.
 func (*EndSession) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{43}
+	return file_journal_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *EndSession) GetCustomer() uint64 {
@@ -5934,7 +6327,7 @@ type Unlock struct {
 
 func (x *Unlock) Reset() {
 	*x = Unlock{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5946,7 +6339,7 @@ func (x *Unlock) String() string {
 func (*Unlock) ProtoMessage() {}
 
 func (x *Unlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5959,7 +6352,7 @@ func (x *Unlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlock.ProtoReflect.Descriptor instead.
 func (*Unlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Unlock) GetCustomer() uint64 {
@@ -5981,7 +6374,7 @@ type OutboxDone struct {
 
 func (x *OutboxDone) Reset() {
 	*x = OutboxDone{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5993,7 +6386,7 @@ func (x *OutboxDone) String() string {
 func (*OutboxDone) ProtoMessage() {}
 
 func (x *OutboxDone) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6006,7 +6399,7 @@ func (x *OutboxDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxDone.ProtoReflect.Descriptor instead.
 func (*OutboxDone) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *OutboxDone) GetPartner() uint32 {
@@ -6043,7 +6436,7 @@ type ResendNotice struct {
 
 func (x *ResendNotice) Reset() {
 	*x = ResendNotice{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6055,7 +6448,7 @@ func (x *ResendNotice) String() string {
 func (*ResendNotice) ProtoMessage() {}
 
 func (x *ResendNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6068,7 +6461,7 @@ func (x *ResendNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendNotice.ProtoReflect.Descriptor instead.
 func (*ResendNotice) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ResendNotice) GetPartner() uint32 {
@@ -6111,7 +6504,7 @@ type ResumeWebhooks struct {
 
 func (x *ResumeWebhooks) Reset() {
 	*x = ResumeWebhooks{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6123,7 +6516,7 @@ func (x *ResumeWebhooks) String() string {
 func (*ResumeWebhooks) ProtoMessage() {}
 
 func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6136,7 +6529,7 @@ func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWebhooks.ProtoReflect.Descriptor instead.
 func (*ResumeWebhooks) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ResumeWebhooks) GetPartner() uint32 {
@@ -6180,7 +6573,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6192,7 +6585,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6205,7 +6598,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Prune) GetFinishedBeforeMs() int64 {
@@ -6263,7 +6656,7 @@ type Contradiction struct {
 
 func (x *Contradiction) Reset() {
 	*x = Contradiction{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6275,7 +6668,7 @@ func (x *Contradiction) String() string {
 func (*Contradiction) ProtoMessage() {}
 
 func (x *Contradiction) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6288,7 +6681,7 @@ func (x *Contradiction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contradiction.ProtoReflect.Descriptor instead.
 func (*Contradiction) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Contradiction) GetPaymentId() []byte {
@@ -6331,7 +6724,7 @@ type BumpEpoch struct {
 
 func (x *BumpEpoch) Reset() {
 	*x = BumpEpoch{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6343,7 +6736,7 @@ func (x *BumpEpoch) String() string {
 func (*BumpEpoch) ProtoMessage() {}
 
 func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6356,7 +6749,7 @@ func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BumpEpoch.ProtoReflect.Descriptor instead.
 func (*BumpEpoch) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *BumpEpoch) GetReferencesAbove() uint64 {
@@ -6392,7 +6785,7 @@ type RaiseReferenceRange struct {
 
 func (x *RaiseReferenceRange) Reset() {
 	*x = RaiseReferenceRange{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6404,7 +6797,7 @@ func (x *RaiseReferenceRange) String() string {
 func (*RaiseReferenceRange) ProtoMessage() {}
 
 func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6417,7 +6810,7 @@ func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseReferenceRange.ProtoReflect.Descriptor instead.
 func (*RaiseReferenceRange) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RaiseReferenceRange) GetRange() uint32 {
@@ -6454,7 +6847,7 @@ type PutAuthority struct {
 
 func (x *PutAuthority) Reset() {
 	*x = PutAuthority{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6466,7 +6859,7 @@ func (x *PutAuthority) String() string {
 func (*PutAuthority) ProtoMessage() {}
 
 func (x *PutAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6479,7 +6872,7 @@ func (x *PutAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAuthority.ProtoReflect.Descriptor instead.
 func (*PutAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PutAuthority) GetId() uint32 {
@@ -6513,7 +6906,7 @@ type IssueFrom struct {
 
 func (x *IssueFrom) Reset() {
 	*x = IssueFrom{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6525,7 +6918,7 @@ func (x *IssueFrom) String() string {
 func (*IssueFrom) ProtoMessage() {}
 
 func (x *IssueFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6538,7 +6931,7 @@ func (x *IssueFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueFrom.ProtoReflect.Descriptor instead.
 func (*IssueFrom) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *IssueFrom) GetId() uint32 {
@@ -6558,7 +6951,7 @@ type DropAuthority struct {
 
 func (x *DropAuthority) Reset() {
 	*x = DropAuthority{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6570,7 +6963,7 @@ func (x *DropAuthority) String() string {
 func (*DropAuthority) ProtoMessage() {}
 
 func (x *DropAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6583,7 +6976,7 @@ func (x *DropAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuthority.ProtoReflect.Descriptor instead.
 func (*DropAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *DropAuthority) GetId() uint32 {
@@ -6607,7 +7000,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6619,7 +7012,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6632,7 +7025,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PutToken) GetId() []byte {
@@ -6683,7 +7076,7 @@ type Enrol struct {
 
 func (x *Enrol) Reset() {
 	*x = Enrol{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6695,7 +7088,7 @@ func (x *Enrol) String() string {
 func (*Enrol) ProtoMessage() {}
 
 func (x *Enrol) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6708,7 +7101,7 @@ func (x *Enrol) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrol.ProtoReflect.Descriptor instead.
 func (*Enrol) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Enrol) GetToken() []byte {
@@ -6744,7 +7137,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6756,7 +7149,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6769,7 +7162,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PutNode) GetNode() uint32 {
@@ -6803,7 +7196,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6815,7 +7208,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6828,7 +7221,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RemoveNode) GetNode() uint32 {
@@ -6859,7 +7252,7 @@ type PutWish struct {
 
 func (x *PutWish) Reset() {
 	*x = PutWish{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6871,7 +7264,7 @@ func (x *PutWish) String() string {
 func (*PutWish) ProtoMessage() {}
 
 func (x *PutWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6884,7 +7277,7 @@ func (x *PutWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWish.ProtoReflect.Descriptor instead.
 func (*PutWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *PutWish) GetLever() Lever {
@@ -6955,7 +7348,7 @@ type ApproveWish struct {
 
 func (x *ApproveWish) Reset() {
 	*x = ApproveWish{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6967,7 +7360,7 @@ func (x *ApproveWish) String() string {
 func (*ApproveWish) ProtoMessage() {}
 
 func (x *ApproveWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6980,7 +7373,7 @@ func (x *ApproveWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveWish.ProtoReflect.Descriptor instead.
 func (*ApproveWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ApproveWish) GetLever() Lever {
@@ -7013,7 +7406,7 @@ type LapseWishes struct {
 
 func (x *LapseWishes) Reset() {
 	*x = LapseWishes{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7025,7 +7418,7 @@ func (x *LapseWishes) String() string {
 func (*LapseWishes) ProtoMessage() {}
 
 func (x *LapseWishes) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7038,7 +7431,7 @@ func (x *LapseWishes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LapseWishes.ProtoReflect.Descriptor instead.
 func (*LapseWishes) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 // DrainNode stops sending customers to a member, or resumes it.
@@ -7054,7 +7447,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7066,7 +7459,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7079,7 +7472,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DrainNode) GetNode() uint32 {
@@ -7123,7 +7516,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7135,7 +7528,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7148,7 +7541,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Note) GetVerb() string {
@@ -7193,7 +7586,7 @@ type AddOperator struct {
 
 func (x *AddOperator) Reset() {
 	*x = AddOperator{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7205,7 +7598,7 @@ func (x *AddOperator) String() string {
 func (*AddOperator) ProtoMessage() {}
 
 func (x *AddOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7218,7 +7611,7 @@ func (x *AddOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddOperator.ProtoReflect.Descriptor instead.
 func (*AddOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AddOperator) GetName() string {
@@ -7268,7 +7661,7 @@ type RemoveOperator struct {
 
 func (x *RemoveOperator) Reset() {
 	*x = RemoveOperator{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7280,7 +7673,7 @@ func (x *RemoveOperator) String() string {
 func (*RemoveOperator) ProtoMessage() {}
 
 func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7293,7 +7686,7 @@ func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOperator.ProtoReflect.Descriptor instead.
 func (*RemoveOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *RemoveOperator) GetName() string {
@@ -7331,7 +7724,7 @@ type SetApprovalRule struct {
 
 func (x *SetApprovalRule) Reset() {
 	*x = SetApprovalRule{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7343,7 +7736,7 @@ func (x *SetApprovalRule) String() string {
 func (*SetApprovalRule) ProtoMessage() {}
 
 func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7356,7 +7749,7 @@ func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetApprovalRule.ProtoReflect.Descriptor instead.
 func (*SetApprovalRule) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SetApprovalRule) GetOn() bool {
@@ -7408,7 +7801,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7420,7 +7813,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7433,7 +7826,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *DecideRequest) GetNumber() uint64 {
@@ -7484,7 +7877,7 @@ type SignOutOfConsole struct {
 
 func (x *SignOutOfConsole) Reset() {
 	*x = SignOutOfConsole{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7496,7 +7889,7 @@ func (x *SignOutOfConsole) String() string {
 func (*SignOutOfConsole) ProtoMessage() {}
 
 func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7509,7 +7902,7 @@ func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutOfConsole.ProtoReflect.Descriptor instead.
 func (*SignOutOfConsole) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *SignOutOfConsole) GetToken() string {
@@ -7549,7 +7942,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7561,7 +7954,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7574,7 +7967,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 // NoteArchive records that the leader has opened an archive.
@@ -7588,7 +7981,7 @@ type NoteArchive struct {
 
 func (x *NoteArchive) Reset() {
 	*x = NoteArchive{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7600,7 +7993,7 @@ func (x *NoteArchive) String() string {
 func (*NoteArchive) ProtoMessage() {}
 
 func (x *NoteArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7613,7 +8006,7 @@ func (x *NoteArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteArchive.ProtoReflect.Descriptor instead.
 func (*NoteArchive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *NoteArchive) GetJournalId() uint64 {
@@ -7641,7 +8034,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7653,7 +8046,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7666,7 +8059,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -7695,7 +8088,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7707,7 +8100,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7720,7 +8113,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -7752,7 +8145,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7764,7 +8157,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7777,7 +8170,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -7820,7 +8213,7 @@ type MoveLane struct {
 
 func (x *MoveLane) Reset() {
 	*x = MoveLane{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7832,7 +8225,7 @@ func (x *MoveLane) String() string {
 func (*MoveLane) ProtoMessage() {}
 
 func (x *MoveLane) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7845,7 +8238,7 @@ func (x *MoveLane) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLane.ProtoReflect.Descriptor instead.
 func (*MoveLane) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *MoveLane) GetPartner() uint32 {
@@ -7880,7 +8273,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7892,7 +8285,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7905,7 +8298,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -7931,7 +8324,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7943,7 +8336,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7956,7 +8349,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -7999,7 +8392,7 @@ type RecordSeats struct {
 
 func (x *RecordSeats) Reset() {
 	*x = RecordSeats{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8011,7 +8404,7 @@ func (x *RecordSeats) String() string {
 func (*RecordSeats) ProtoMessage() {}
 
 func (x *RecordSeats) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8024,7 +8417,7 @@ func (x *RecordSeats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordSeats.ProtoReflect.Descriptor instead.
 func (*RecordSeats) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RecordSeats) GetLatencyMs() uint32 {
@@ -8073,7 +8466,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8085,7 +8478,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8098,7 +8491,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -8203,7 +8596,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8215,7 +8608,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8228,7 +8621,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -8260,7 +8653,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8272,7 +8665,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8285,7 +8678,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -8341,7 +8734,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8353,7 +8746,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8366,7 +8759,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -8448,7 +8841,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8460,7 +8853,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8473,7 +8866,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -8564,7 +8957,7 @@ type SignInByProvider struct {
 
 func (x *SignInByProvider) Reset() {
 	*x = SignInByProvider{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8576,7 +8969,7 @@ func (x *SignInByProvider) String() string {
 func (*SignInByProvider) ProtoMessage() {}
 
 func (x *SignInByProvider) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8589,7 +8982,7 @@ func (x *SignInByProvider) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByProvider.ProtoReflect.Descriptor instead.
 func (*SignInByProvider) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *SignInByProvider) GetCustomer() uint64 {
@@ -8620,7 +9013,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8632,7 +9025,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8645,7 +9038,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -8696,7 +9089,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8708,7 +9101,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8721,7 +9114,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -8762,7 +9155,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8774,7 +9167,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8787,7 +9180,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -8858,7 +9251,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8870,7 +9263,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8883,7 +9276,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -8942,7 +9335,7 @@ type CloseManyContradictions struct {
 
 func (x *CloseManyContradictions) Reset() {
 	*x = CloseManyContradictions{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8954,7 +9347,7 @@ func (x *CloseManyContradictions) String() string {
 func (*CloseManyContradictions) ProtoMessage() {}
 
 func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8967,7 +9360,7 @@ func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseManyContradictions.ProtoReflect.Descriptor instead.
 func (*CloseManyContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *CloseManyContradictions) GetUntilMs() int64 {
@@ -9017,7 +9410,7 @@ type ReleaseHold struct {
 
 func (x *ReleaseHold) Reset() {
 	*x = ReleaseHold{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9029,7 +9422,7 @@ func (x *ReleaseHold) String() string {
 func (*ReleaseHold) ProtoMessage() {}
 
 func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9042,7 +9435,7 @@ func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseHold.ProtoReflect.Descriptor instead.
 func (*ReleaseHold) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ReleaseHold) GetReason() string {
@@ -9068,22 +9461,25 @@ func (x *ReleaseHold) GetAlone() bool {
 
 // ResolveLost is an operator's decision about payments that a restore has left in doubt. It also names the payer of one that is paid.
 type ResolveLost struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	PaymentIds    [][]byte               `protobuf:"bytes,1,rep,name=payment_ids,json=paymentIds,proto3" json:"payment_ids,omitempty"` // several only if they were not charged
-	Paid          bool                   `protobuf:"varint,2,opt,name=paid,proto3" json:"paid,omitempty"`
-	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
-	Approval      bool                   `protobuf:"varint,5,opt,name=approval,proto3" json:"approval,omitempty"` // it waits for a second operator even if that rule is off
-	Mandate       []byte                 `protobuf:"bytes,6,opt,name=mandate,proto3" json:"mandate,omitempty"`    // of a debit; may be empty
-	Customer      uint64                 `protobuf:"varint,7,opt,name=customer,proto3" json:"customer,omitempty"` // who has confirmed the payment; may be 0
-	Account       string                 `protobuf:"bytes,8,opt,name=account,proto3" json:"account,omitempty"`    // from which that customer has paid
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	PaymentIds [][]byte               `protobuf:"bytes,1,rep,name=payment_ids,json=paymentIds,proto3" json:"payment_ids,omitempty"` // several only if they were not charged
+	Paid       bool                   `protobuf:"varint,2,opt,name=paid,proto3" json:"paid,omitempty"`
+	Reason     string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator   string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	Approval   bool                   `protobuf:"varint,5,opt,name=approval,proto3" json:"approval,omitempty"` // it waits for a second operator even if that rule is off
+	Mandate    []byte                 `protobuf:"bytes,6,opt,name=mandate,proto3" json:"mandate,omitempty"`    // of a debit; may be empty
+	Customer   uint64                 `protobuf:"varint,7,opt,name=customer,proto3" json:"customer,omitempty"` // who has confirmed the payment; may be 0
+	Account    string                 `protobuf:"bytes,8,opt,name=account,proto3" json:"account,omitempty"`    // from which that customer has paid
+	// Unless it is 0, the decision also covers every other payment that was left in doubt until then, and that no file has booked.
+	// From Batch.version 31 on.
+	UnbookedUntilMs int64 `protobuf:"varint,9,opt,name=unbooked_until_ms,json=unbookedUntilMs,proto3" json:"unbooked_until_ms,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ResolveLost) Reset() {
 	*x = ResolveLost{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9095,7 +9491,7 @@ func (x *ResolveLost) String() string {
 func (*ResolveLost) ProtoMessage() {}
 
 func (x *ResolveLost) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9108,7 +9504,7 @@ func (x *ResolveLost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveLost.ProtoReflect.Descriptor instead.
 func (*ResolveLost) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ResolveLost) GetPaymentIds() [][]byte {
@@ -9167,6 +9563,13 @@ func (x *ResolveLost) GetAccount() string {
 	return ""
 }
 
+func (x *ResolveLost) GetUnbookedUntilMs() int64 {
+	if x != nil {
+		return x.UnbookedUntilMs
+	}
+	return 0
+}
+
 // LostPayment is what the journal has learnt about a payment whose grant a restore may have lost. It is stored, and is no command.
 type LostPayment struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9180,7 +9583,7 @@ type LostPayment struct {
 
 func (x *LostPayment) Reset() {
 	*x = LostPayment{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9192,7 +9595,7 @@ func (x *LostPayment) String() string {
 func (*LostPayment) ProtoMessage() {}
 
 func (x *LostPayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9205,7 +9608,7 @@ func (x *LostPayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostPayment.ProtoReflect.Descriptor instead.
 func (*LostPayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *LostPayment) GetBooking() *Difference {
@@ -9250,7 +9653,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9262,7 +9665,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9275,7 +9678,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Coverage) GetFromMs() int64 {
@@ -9330,7 +9733,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9342,7 +9745,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9355,7 +9758,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -9402,7 +9805,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9414,7 +9817,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9427,7 +9830,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -9488,7 +9891,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9500,7 +9903,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9513,7 +9916,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -9580,7 +9983,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9592,7 +9995,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9605,7 +10008,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -9663,7 +10066,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9675,7 +10078,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9688,7 +10091,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -9735,7 +10138,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9747,7 +10150,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9760,7 +10163,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -9816,7 +10219,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9828,7 +10231,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9841,7 +10244,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *BlockList) GetBlocks() []*ListedBlock {
@@ -9873,7 +10276,7 @@ type ListedBlock struct {
 
 func (x *ListedBlock) Reset() {
 	*x = ListedBlock{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9885,7 +10288,7 @@ func (x *ListedBlock) String() string {
 func (*ListedBlock) ProtoMessage() {}
 
 func (x *ListedBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9898,7 +10301,7 @@ func (x *ListedBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedBlock.ProtoReflect.Descriptor instead.
 func (*ListedBlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ListedBlock) GetNumber() uint64 {
@@ -9956,7 +10359,7 @@ type RemoveCustomer struct {
 
 func (x *RemoveCustomer) Reset() {
 	*x = RemoveCustomer{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9968,7 +10371,7 @@ func (x *RemoveCustomer) String() string {
 func (*RemoveCustomer) ProtoMessage() {}
 
 func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9981,7 +10384,7 @@ func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveCustomer.ProtoReflect.Descriptor instead.
 func (*RemoveCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *RemoveCustomer) GetCustomer() uint64 {
@@ -10024,7 +10427,7 @@ type ReadmitCustomer struct {
 
 func (x *ReadmitCustomer) Reset() {
 	*x = ReadmitCustomer{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10036,7 +10439,7 @@ func (x *ReadmitCustomer) String() string {
 func (*ReadmitCustomer) ProtoMessage() {}
 
 func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10049,7 +10452,7 @@ func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitCustomer.ProtoReflect.Descriptor instead.
 func (*ReadmitCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ReadmitCustomer) GetCustomer() uint64 {
@@ -10097,7 +10500,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10109,7 +10512,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10122,7 +10525,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -10236,7 +10639,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10248,7 +10651,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10261,7 +10664,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -10309,7 +10712,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10321,7 +10724,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10334,7 +10737,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -10390,7 +10793,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10402,7 +10805,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10415,7 +10818,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -10457,7 +10860,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10469,7 +10872,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10482,7 +10885,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{107}
+	return file_journal_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -10560,7 +10963,7 @@ type AllowImport struct {
 
 func (x *AllowImport) Reset() {
 	*x = AllowImport{}
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10572,7 +10975,7 @@ func (x *AllowImport) String() string {
 func (*AllowImport) ProtoMessage() {}
 
 func (x *AllowImport) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10585,7 +10988,7 @@ func (x *AllowImport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowImport.ProtoReflect.Descriptor instead.
 func (*AllowImport) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{108}
+	return file_journal_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *AllowImport) GetFile() []byte {
@@ -10622,7 +11025,7 @@ type ImportMandates struct {
 
 func (x *ImportMandates) Reset() {
 	*x = ImportMandates{}
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10634,7 +11037,7 @@ func (x *ImportMandates) String() string {
 func (*ImportMandates) ProtoMessage() {}
 
 func (x *ImportMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10647,7 +11050,7 @@ func (x *ImportMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMandates.ProtoReflect.Descriptor instead.
 func (*ImportMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{109}
+	return file_journal_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ImportMandates) GetFile() []byte {
@@ -10702,7 +11105,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10714,7 +11117,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10727,7 +11130,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{110}
+	return file_journal_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Agreement) GetNumber() string {
@@ -10840,7 +11243,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10852,7 +11255,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10865,7 +11268,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{111}
+	return file_journal_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -10904,7 +11307,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10916,7 +11319,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10929,7 +11332,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{112}
+	return file_journal_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -10983,7 +11386,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10995,7 +11398,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11008,7 +11411,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{113}
+	return file_journal_proto_rawDescGZIP(), []int{118}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -11035,7 +11438,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11047,7 +11450,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11060,7 +11463,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{114}
+	return file_journal_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -11179,7 +11582,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11191,7 +11594,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11204,7 +11607,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{115}
+	return file_journal_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -11277,7 +11680,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11289,7 +11692,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11302,7 +11705,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{116}
+	return file_journal_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -11352,7 +11755,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11364,7 +11767,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11377,7 +11780,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{117}
+	return file_journal_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -11422,7 +11825,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11434,7 +11837,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11447,7 +11850,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{118}
+	return file_journal_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -11505,7 +11908,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11517,7 +11920,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11530,7 +11933,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{119}
+	return file_journal_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Plan) GetName() string {
@@ -11623,7 +12026,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[120]
+	mi := &file_journal_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11635,7 +12038,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[120]
+	mi := &file_journal_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11648,7 +12051,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{120}
+	return file_journal_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -11695,7 +12098,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[121]
+	mi := &file_journal_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11707,7 +12110,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[121]
+	mi := &file_journal_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11720,7 +12123,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{121}
+	return file_journal_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -11783,7 +12186,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[122]
+	mi := &file_journal_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11795,7 +12198,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[122]
+	mi := &file_journal_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11808,7 +12211,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{122}
+	return file_journal_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -11837,7 +12240,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[123]
+	mi := &file_journal_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11849,7 +12252,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[123]
+	mi := &file_journal_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11862,7 +12265,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{123}
+	return file_journal_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -11903,7 +12306,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[124]
+	mi := &file_journal_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11915,7 +12318,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[124]
+	mi := &file_journal_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11928,7 +12331,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{124}
+	return file_journal_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -11997,7 +12400,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[125]
+	mi := &file_journal_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12009,7 +12412,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[125]
+	mi := &file_journal_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12022,7 +12425,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{125}
+	return file_journal_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -12052,7 +12455,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[126]
+	mi := &file_journal_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12064,7 +12467,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[126]
+	mi := &file_journal_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12077,7 +12480,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{126}
+	return file_journal_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -12121,7 +12524,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[127]
+	mi := &file_journal_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12133,7 +12536,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[127]
+	mi := &file_journal_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12146,7 +12549,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{127}
+	return file_journal_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -12190,7 +12593,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[128]
+	mi := &file_journal_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12202,7 +12605,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[128]
+	mi := &file_journal_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12215,7 +12618,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{128}
+	return file_journal_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -12257,7 +12660,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[129]
+	mi := &file_journal_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12269,7 +12672,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[129]
+	mi := &file_journal_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12282,7 +12685,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{129}
+	return file_journal_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -12310,7 +12713,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[130]
+	mi := &file_journal_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12322,7 +12725,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[130]
+	mi := &file_journal_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12335,7 +12738,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{130}
+	return file_journal_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -12365,7 +12768,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[131]
+	mi := &file_journal_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12377,7 +12780,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[131]
+	mi := &file_journal_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12390,7 +12793,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{131}
+	return file_journal_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -12444,7 +12847,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[132]
+	mi := &file_journal_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12456,7 +12859,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[132]
+	mi := &file_journal_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12469,7 +12872,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{132}
+	return file_journal_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -12531,7 +12934,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
 	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\x12&\n" +
-	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\x9b9\n" +
+	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xd5;\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -12654,7 +13057,12 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fresume_webhooks\x18| \x01(\v2\x1f.netbank.journal.ResumeWebhooksH\x00R\x0eresumeWebhooks\x12K\n" +
 	"\x0frehash_password\x18\x82\x01 \x01(\v2\x1f.netbank.journal.RehashPasswordH\x00R\x0erehashPassword\x12P\n" +
 	"\x12sign_in_by_passkey\x18\x84\x01 \x01(\v2 .netbank.journal.SignInByPasskeyH\x00R\x0fsignInByPasskey\x12S\n" +
-	"\x13sign_in_by_provider\x18\x8e\x02 \x01(\v2!.netbank.journal.SignInByProviderH\x00R\x10signInByProviderB\x06\n" +
+	"\x13sign_in_by_provider\x18\x8e\x02 \x01(\v2!.netbank.journal.SignInByProviderH\x00R\x10signInByProvider\x122\n" +
+	"\x06accept\x18\x98\x02 \x01(\v2\x17.netbank.journal.AcceptH\x00R\x06accept\x12,\n" +
+	"\x04book\x18\x99\x02 \x01(\v2\x15.netbank.journal.BookH\x00R\x04book\x12E\n" +
+	"\rcheck_backlog\x18\x9a\x02 \x01(\v2\x1d.netbank.journal.CheckBacklogH\x00R\fcheckBacklog\x12K\n" +
+	"\x0frelease_backlog\x18\x9b\x02 \x01(\v2\x1f.netbank.journal.ReleaseBacklogH\x00R\x0ereleaseBacklog\x12B\n" +
+	"\fend_unbooked\x18\x9c\x02 \x01(\v2\x1c.netbank.journal.EndUnbookedH\x00R\vendUnbookedB\x06\n" +
 	"\x04body\"\xe9\x05\n" +
 	"\n" +
 	"PutPartner\x12\x0e\n" +
@@ -12793,7 +13201,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x1f\n" +
 	"\vper_partner\x18\x03 \x01(\bR\n" +
 	"perPartner\"\t\n" +
-	"\aKeepKey\"\xec\x04\n" +
+	"\aKeepKey\"\x8a\x05\n" +
 	"\rCreatePayment\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
@@ -12818,7 +13226,9 @@ const file_journal_proto_rawDesc = "" +
 	"expires_ms\x18\x0f \x01(\x03R\texpiresMs\x12\x1f\n" +
 	"\vdebtor_iban\x18\x10 \x01(\bR\n" +
 	"debtorIban\x12%\n" +
-	"\x0ecanonical_hash\x18\x11 \x01(\fR\rcanonicalHash\"d\n" +
+	"\x0ecanonical_hash\x18\x11 \x01(\fR\rcanonicalHash\x12\x1c\n" +
+	"\n" +
+	"book_by_ms\x18\x12 \x01(\x03R\bbookByMs\"d\n" +
 	"\rCancelPayment\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
@@ -12868,7 +13278,21 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"sign_count\x18\x04 \x01(\rR\tsignCount\x12\x17\n" +
 	"\asent_to\x18\x05 \x01(\fR\x06sentTo\x12\x16\n" +
-	"\x06synced\x18\x06 \x01(\bR\x06synced\"^\n" +
+	"\x06synced\x18\x06 \x01(\bR\x06synced\"H\n" +
+	"\x06Accept\x12>\n" +
+	"\fconfirmation\x18\x01 \x01(\v2\x1a.netbank.journal.AuthoriseR\fconfirmation\"[\n" +
+	"\x04Book\x12\x1d\n" +
+	"\n" +
+	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x12\n" +
+	"\x04node\x18\x02 \x01(\rR\x04node\x12 \n" +
+	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\"A\n" +
+	"\fCheckBacklog\x121\n" +
+	"\x04step\x18\x01 \x01(\x0e2\x1d.netbank.journal.BacklogCheckR\x04step\"Z\n" +
+	"\x0eReleaseBacklog\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x02 \x01(\tR\boperator\x12\x14\n" +
+	"\x05alone\x18\x03 \x01(\bR\x05alone\"\r\n" +
+	"\vEndUnbooked\"^\n" +
 	"\aNotSent\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x12\n" +
@@ -13243,7 +13667,7 @@ const file_journal_proto_rawDesc = "" +
 	"\vReleaseHold\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x14\n" +
-	"\x05alone\x18\x03 \x01(\bR\x05alone\"\xe2\x01\n" +
+	"\x05alone\x18\x03 \x01(\bR\x05alone\"\x8e\x02\n" +
 	"\vResolveLost\x12\x1f\n" +
 	"\vpayment_ids\x18\x01 \x03(\fR\n" +
 	"paymentIds\x12\x12\n" +
@@ -13253,7 +13677,8 @@ const file_journal_proto_rawDesc = "" +
 	"\bapproval\x18\x05 \x01(\bR\bapproval\x12\x18\n" +
 	"\amandate\x18\x06 \x01(\fR\amandate\x12\x1a\n" +
 	"\bcustomer\x18\a \x01(\x04R\bcustomer\x12\x18\n" +
-	"\aaccount\x18\b \x01(\tR\aaccount\"\x8c\x01\n" +
+	"\aaccount\x18\b \x01(\tR\aaccount\x12*\n" +
+	"\x11unbooked_until_ms\x18\t \x01(\x03R\x0funbookedUntilMs\"\x8c\x01\n" +
 	"\vLostPayment\x125\n" +
 	"\abooking\x18\x01 \x01(\v2\x1b.netbank.journal.DifferenceR\abooking\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\rR\x05state\x12\x16\n" +
@@ -13592,7 +14017,13 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fFACTOR_PASSWORD\x10\x01\x12\x0f\n" +
 	"\vFACTOR_TOTP\x10\x02\x12\x12\n" +
 	"\x0eFACTOR_MESSAGE\x10\x03\x12\x12\n" +
-	"\x0eFACTOR_PASSKEY\x10\x04*z\n" +
+	"\x0eFACTOR_PASSKEY\x10\x04*\xaa\x01\n" +
+	"\fBacklogCheck\x12\x1d\n" +
+	"\x19BACKLOG_CHECK_UNSPECIFIED\x10\x00\x12\x1b\n" +
+	"\x17BACKLOG_CHECK_RESTARTED\x10\x01\x12\x1e\n" +
+	"\x1aBACKLOG_CHECK_BRIEFLY_DOWN\x10\x02\x12\x1b\n" +
+	"\x17BACKLOG_CHECK_LONG_DOWN\x10\x03\x12!\n" +
+	"\x1dBACKLOG_CHECK_ARCHIVE_CURRENT\x10\x04*z\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10OUTCOME_APPROVED\x10\x01\x12\x14\n" +
@@ -13638,320 +14069,333 @@ func file_journal_proto_rawDescGZIP() []byte {
 	return file_journal_proto_rawDescData
 }
 
-var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 133)
+var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 138)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(SignInWay)(0),                  // 1: netbank.journal.SignInWay
 	(Person)(0),                     // 2: netbank.journal.Person
 	(Factor)(0),                     // 3: netbank.journal.Factor
-	(Outcome)(0),                    // 4: netbank.journal.Outcome
-	(Source)(0),                     // 5: netbank.journal.Source
-	(Delivery)(0),                   // 6: netbank.journal.Delivery
-	(Role)(0),                       // 7: netbank.journal.Role
-	(Lever)(0),                      // 8: netbank.journal.Lever
-	(Secret)(0),                     // 9: netbank.journal.Secret
-	(*Batch)(nil),                   // 10: netbank.journal.Batch
-	(*Command)(nil),                 // 11: netbank.journal.Command
-	(*PutPartner)(nil),              // 12: netbank.journal.PutPartner
-	(*LockPartner)(nil),             // 13: netbank.journal.LockPartner
-	(*Money)(nil),                   // 14: netbank.journal.Money
-	(*PutCustomer)(nil),             // 15: netbank.journal.PutCustomer
-	(*ImportLine)(nil),              // 16: netbank.journal.ImportLine
-	(*ImportHistory)(nil),           // 17: netbank.journal.ImportHistory
-	(*FieldRevision)(nil),           // 18: netbank.journal.FieldRevision
-	(*FormerCredential)(nil),        // 19: netbank.journal.FormerCredential
-	(*AllowWidening)(nil),           // 20: netbank.journal.AllowWidening
-	(*WidenedRecord)(nil),           // 21: netbank.journal.WidenedRecord
-	(*ListWidenings)(nil),           // 22: netbank.journal.ListWidenings
-	(*ListedChange)(nil),            // 23: netbank.journal.ListedChange
-	(*ListDecision)(nil),            // 24: netbank.journal.ListDecision
-	(*Account)(nil),                 // 25: netbank.journal.Account
-	(*PutKey)(nil),                  // 26: netbank.journal.PutKey
-	(*KeepKey)(nil),                 // 27: netbank.journal.KeepKey
-	(*CreatePayment)(nil),           // 28: netbank.journal.CreatePayment
-	(*CancelPayment)(nil),           // 29: netbank.journal.CancelPayment
-	(*Deny)(nil),                    // 30: netbank.journal.Deny
-	(*Authorise)(nil),               // 31: netbank.journal.Authorise
-	(*Proof)(nil),                   // 32: netbank.journal.Proof
-	(*NotSent)(nil),                 // 33: netbank.journal.NotSent
-	(*Settle)(nil),                  // 34: netbank.journal.Settle
-	(*RecordAnswer)(nil),            // 35: netbank.journal.RecordAnswer
-	(*Recheck)(nil),                 // 36: netbank.journal.Recheck
-	(*MarkInDoubt)(nil),             // 37: netbank.journal.MarkInDoubt
-	(*BeginReversal)(nil),           // 38: netbank.journal.BeginReversal
-	(*Reversed)(nil),                // 39: netbank.journal.Reversed
-	(*Expire)(nil),                  // 40: netbank.journal.Expire
-	(*Attempt)(nil),                 // 41: netbank.journal.Attempt
-	(*NoteFailures)(nil),            // 42: netbank.journal.NoteFailures
-	(*NoticesSent)(nil),             // 43: netbank.journal.NoticesSent
-	(*FactorPassed)(nil),            // 44: netbank.journal.FactorPassed
-	(*SignIn)(nil),                  // 45: netbank.journal.SignIn
-	(*ChangePassword)(nil),          // 46: netbank.journal.ChangePassword
-	(*ResetPassword)(nil),           // 47: netbank.journal.ResetPassword
-	(*IssueResetCode)(nil),          // 48: netbank.journal.IssueResetCode
-	(*ResetGuard)(nil),              // 49: netbank.journal.ResetGuard
-	(*UnlockPassword)(nil),          // 50: netbank.journal.UnlockPassword
-	(*Freeze)(nil),                  // 51: netbank.journal.Freeze
-	(*RehashPassword)(nil),          // 52: netbank.journal.RehashPassword
-	(*EndSession)(nil),              // 53: netbank.journal.EndSession
-	(*Unlock)(nil),                  // 54: netbank.journal.Unlock
-	(*OutboxDone)(nil),              // 55: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),            // 56: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),          // 57: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),                   // 58: netbank.journal.Prune
-	(*Contradiction)(nil),           // 59: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),               // 60: netbank.journal.BumpEpoch
-	(*RaiseReferenceRange)(nil),     // 61: netbank.journal.RaiseReferenceRange
-	(*PutAuthority)(nil),            // 62: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),               // 63: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),           // 64: netbank.journal.DropAuthority
-	(*PutToken)(nil),                // 65: netbank.journal.PutToken
-	(*Enrol)(nil),                   // 66: netbank.journal.Enrol
-	(*PutNode)(nil),                 // 67: netbank.journal.PutNode
-	(*RemoveNode)(nil),              // 68: netbank.journal.RemoveNode
-	(*PutWish)(nil),                 // 69: netbank.journal.PutWish
-	(*ApproveWish)(nil),             // 70: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),             // 71: netbank.journal.LapseWishes
-	(*DrainNode)(nil),               // 72: netbank.journal.DrainNode
-	(*Note)(nil),                    // 73: netbank.journal.Note
-	(*AddOperator)(nil),             // 74: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),          // 75: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),         // 76: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),           // 77: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),        // 78: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),              // 79: netbank.journal.NoteBackup
-	(*NoteArchive)(nil),             // 80: netbank.journal.NoteArchive
-	(*Arrive)(nil),                  // 81: netbank.journal.Arrive
-	(*Enter)(nil),                   // 82: netbank.journal.Enter
-	(*MoveLine)(nil),                // 83: netbank.journal.MoveLine
-	(*MoveLane)(nil),                // 84: netbank.journal.MoveLane
-	(*FindLimit)(nil),               // 85: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),       // 86: netbank.journal.RecordCoreProfile
-	(*RecordSeats)(nil),             // 87: netbank.journal.RecordSeats
-	(*PutPolicy)(nil),               // 88: netbank.journal.PutPolicy
-	(*Weight)(nil),                  // 89: netbank.journal.Weight
-	(*SendCode)(nil),                // 90: netbank.journal.SendCode
-	(*PutPasskey)(nil),              // 91: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),         // 92: netbank.journal.SignInByPasskey
-	(*SignInByProvider)(nil),        // 93: netbank.journal.SignInByProvider
-	(*DropPasskey)(nil),             // 94: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),            // 95: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),         // 96: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil),     // 97: netbank.journal.CloseContradictions
-	(*CloseManyContradictions)(nil), // 98: netbank.journal.CloseManyContradictions
-	(*ReleaseHold)(nil),             // 99: netbank.journal.ReleaseHold
-	(*ResolveLost)(nil),             // 100: netbank.journal.ResolveLost
-	(*LostPayment)(nil),             // 101: netbank.journal.LostPayment
-	(*Coverage)(nil),                // 102: netbank.journal.Coverage
-	(*ListDifferences)(nil),         // 103: netbank.journal.ListDifferences
-	(*Difference)(nil),              // 104: netbank.journal.Difference
-	(*Reconciled)(nil),              // 105: netbank.journal.Reconciled
-	(*Resolve)(nil),                 // 106: netbank.journal.Resolve
-	(*ApproveResolution)(nil),       // 107: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),           // 108: netbank.journal.BlockCustomer
-	(*BlockList)(nil),               // 109: netbank.journal.BlockList
-	(*ListedBlock)(nil),             // 110: netbank.journal.ListedBlock
-	(*RemoveCustomer)(nil),          // 111: netbank.journal.RemoveCustomer
-	(*ReadmitCustomer)(nil),         // 112: netbank.journal.ReadmitCustomer
-	(*RecoverCustomer)(nil),         // 113: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 114: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 115: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 116: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 117: netbank.journal.ConsentMandate
-	(*AllowImport)(nil),             // 118: netbank.journal.AllowImport
-	(*ImportMandates)(nil),          // 119: netbank.journal.ImportMandates
-	(*Agreement)(nil),               // 120: netbank.journal.Agreement
-	(*ActivateMandate)(nil),         // 121: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 122: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 123: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 124: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 125: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 126: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 127: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 128: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 129: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 130: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 131: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 132: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 133: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 134: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 135: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 136: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 137: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 138: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 139: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 140: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 141: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 142: netbank.journal.RecordMinute
+	(BacklogCheck)(0),               // 4: netbank.journal.BacklogCheck
+	(Outcome)(0),                    // 5: netbank.journal.Outcome
+	(Source)(0),                     // 6: netbank.journal.Source
+	(Delivery)(0),                   // 7: netbank.journal.Delivery
+	(Role)(0),                       // 8: netbank.journal.Role
+	(Lever)(0),                      // 9: netbank.journal.Lever
+	(Secret)(0),                     // 10: netbank.journal.Secret
+	(*Batch)(nil),                   // 11: netbank.journal.Batch
+	(*Command)(nil),                 // 12: netbank.journal.Command
+	(*PutPartner)(nil),              // 13: netbank.journal.PutPartner
+	(*LockPartner)(nil),             // 14: netbank.journal.LockPartner
+	(*Money)(nil),                   // 15: netbank.journal.Money
+	(*PutCustomer)(nil),             // 16: netbank.journal.PutCustomer
+	(*ImportLine)(nil),              // 17: netbank.journal.ImportLine
+	(*ImportHistory)(nil),           // 18: netbank.journal.ImportHistory
+	(*FieldRevision)(nil),           // 19: netbank.journal.FieldRevision
+	(*FormerCredential)(nil),        // 20: netbank.journal.FormerCredential
+	(*AllowWidening)(nil),           // 21: netbank.journal.AllowWidening
+	(*WidenedRecord)(nil),           // 22: netbank.journal.WidenedRecord
+	(*ListWidenings)(nil),           // 23: netbank.journal.ListWidenings
+	(*ListedChange)(nil),            // 24: netbank.journal.ListedChange
+	(*ListDecision)(nil),            // 25: netbank.journal.ListDecision
+	(*Account)(nil),                 // 26: netbank.journal.Account
+	(*PutKey)(nil),                  // 27: netbank.journal.PutKey
+	(*KeepKey)(nil),                 // 28: netbank.journal.KeepKey
+	(*CreatePayment)(nil),           // 29: netbank.journal.CreatePayment
+	(*CancelPayment)(nil),           // 30: netbank.journal.CancelPayment
+	(*Deny)(nil),                    // 31: netbank.journal.Deny
+	(*Authorise)(nil),               // 32: netbank.journal.Authorise
+	(*Proof)(nil),                   // 33: netbank.journal.Proof
+	(*Accept)(nil),                  // 34: netbank.journal.Accept
+	(*Book)(nil),                    // 35: netbank.journal.Book
+	(*CheckBacklog)(nil),            // 36: netbank.journal.CheckBacklog
+	(*ReleaseBacklog)(nil),          // 37: netbank.journal.ReleaseBacklog
+	(*EndUnbooked)(nil),             // 38: netbank.journal.EndUnbooked
+	(*NotSent)(nil),                 // 39: netbank.journal.NotSent
+	(*Settle)(nil),                  // 40: netbank.journal.Settle
+	(*RecordAnswer)(nil),            // 41: netbank.journal.RecordAnswer
+	(*Recheck)(nil),                 // 42: netbank.journal.Recheck
+	(*MarkInDoubt)(nil),             // 43: netbank.journal.MarkInDoubt
+	(*BeginReversal)(nil),           // 44: netbank.journal.BeginReversal
+	(*Reversed)(nil),                // 45: netbank.journal.Reversed
+	(*Expire)(nil),                  // 46: netbank.journal.Expire
+	(*Attempt)(nil),                 // 47: netbank.journal.Attempt
+	(*NoteFailures)(nil),            // 48: netbank.journal.NoteFailures
+	(*NoticesSent)(nil),             // 49: netbank.journal.NoticesSent
+	(*FactorPassed)(nil),            // 50: netbank.journal.FactorPassed
+	(*SignIn)(nil),                  // 51: netbank.journal.SignIn
+	(*ChangePassword)(nil),          // 52: netbank.journal.ChangePassword
+	(*ResetPassword)(nil),           // 53: netbank.journal.ResetPassword
+	(*IssueResetCode)(nil),          // 54: netbank.journal.IssueResetCode
+	(*ResetGuard)(nil),              // 55: netbank.journal.ResetGuard
+	(*UnlockPassword)(nil),          // 56: netbank.journal.UnlockPassword
+	(*Freeze)(nil),                  // 57: netbank.journal.Freeze
+	(*RehashPassword)(nil),          // 58: netbank.journal.RehashPassword
+	(*EndSession)(nil),              // 59: netbank.journal.EndSession
+	(*Unlock)(nil),                  // 60: netbank.journal.Unlock
+	(*OutboxDone)(nil),              // 61: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),            // 62: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),          // 63: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),                   // 64: netbank.journal.Prune
+	(*Contradiction)(nil),           // 65: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),               // 66: netbank.journal.BumpEpoch
+	(*RaiseReferenceRange)(nil),     // 67: netbank.journal.RaiseReferenceRange
+	(*PutAuthority)(nil),            // 68: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),               // 69: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),           // 70: netbank.journal.DropAuthority
+	(*PutToken)(nil),                // 71: netbank.journal.PutToken
+	(*Enrol)(nil),                   // 72: netbank.journal.Enrol
+	(*PutNode)(nil),                 // 73: netbank.journal.PutNode
+	(*RemoveNode)(nil),              // 74: netbank.journal.RemoveNode
+	(*PutWish)(nil),                 // 75: netbank.journal.PutWish
+	(*ApproveWish)(nil),             // 76: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),             // 77: netbank.journal.LapseWishes
+	(*DrainNode)(nil),               // 78: netbank.journal.DrainNode
+	(*Note)(nil),                    // 79: netbank.journal.Note
+	(*AddOperator)(nil),             // 80: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),          // 81: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),         // 82: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),           // 83: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),        // 84: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),              // 85: netbank.journal.NoteBackup
+	(*NoteArchive)(nil),             // 86: netbank.journal.NoteArchive
+	(*Arrive)(nil),                  // 87: netbank.journal.Arrive
+	(*Enter)(nil),                   // 88: netbank.journal.Enter
+	(*MoveLine)(nil),                // 89: netbank.journal.MoveLine
+	(*MoveLane)(nil),                // 90: netbank.journal.MoveLane
+	(*FindLimit)(nil),               // 91: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),       // 92: netbank.journal.RecordCoreProfile
+	(*RecordSeats)(nil),             // 93: netbank.journal.RecordSeats
+	(*PutPolicy)(nil),               // 94: netbank.journal.PutPolicy
+	(*Weight)(nil),                  // 95: netbank.journal.Weight
+	(*SendCode)(nil),                // 96: netbank.journal.SendCode
+	(*PutPasskey)(nil),              // 97: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),         // 98: netbank.journal.SignInByPasskey
+	(*SignInByProvider)(nil),        // 99: netbank.journal.SignInByProvider
+	(*DropPasskey)(nil),             // 100: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),            // 101: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),         // 102: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil),     // 103: netbank.journal.CloseContradictions
+	(*CloseManyContradictions)(nil), // 104: netbank.journal.CloseManyContradictions
+	(*ReleaseHold)(nil),             // 105: netbank.journal.ReleaseHold
+	(*ResolveLost)(nil),             // 106: netbank.journal.ResolveLost
+	(*LostPayment)(nil),             // 107: netbank.journal.LostPayment
+	(*Coverage)(nil),                // 108: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 109: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 110: netbank.journal.Difference
+	(*Reconciled)(nil),              // 111: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 112: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 113: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 114: netbank.journal.BlockCustomer
+	(*BlockList)(nil),               // 115: netbank.journal.BlockList
+	(*ListedBlock)(nil),             // 116: netbank.journal.ListedBlock
+	(*RemoveCustomer)(nil),          // 117: netbank.journal.RemoveCustomer
+	(*ReadmitCustomer)(nil),         // 118: netbank.journal.ReadmitCustomer
+	(*RecoverCustomer)(nil),         // 119: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 120: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 121: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 122: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 123: netbank.journal.ConsentMandate
+	(*AllowImport)(nil),             // 124: netbank.journal.AllowImport
+	(*ImportMandates)(nil),          // 125: netbank.journal.ImportMandates
+	(*Agreement)(nil),               // 126: netbank.journal.Agreement
+	(*ActivateMandate)(nil),         // 127: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 128: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 129: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 130: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 131: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 132: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 133: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 134: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 135: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 136: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 137: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 138: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 139: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 140: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 141: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 142: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 143: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 144: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 145: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 146: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 147: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 148: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
-	11,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
-	12,  // 1: netbank.journal.Command.put_partner:type_name -> netbank.journal.PutPartner
-	13,  // 2: netbank.journal.Command.lock_partner:type_name -> netbank.journal.LockPartner
-	15,  // 3: netbank.journal.Command.put_customer:type_name -> netbank.journal.PutCustomer
-	26,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
-	27,  // 5: netbank.journal.Command.keep_key:type_name -> netbank.journal.KeepKey
-	28,  // 6: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
-	29,  // 7: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
-	31,  // 8: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
-	33,  // 9: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
-	34,  // 10: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
-	37,  // 11: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
-	38,  // 12: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
-	39,  // 13: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
-	40,  // 14: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
-	41,  // 15: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
-	42,  // 16: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
-	43,  // 17: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
-	45,  // 18: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	53,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	54,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	55,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	58,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	59,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	60,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
-	61,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
-	44,  // 26: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	62,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	63,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	64,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	65,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	66,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	67,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	68,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	69,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	70,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	71,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	72,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	73,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	74,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	75,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	76,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	77,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	78,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	81,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	82,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	86,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	87,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
-	83,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	85,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	90,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	91,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	94,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	95,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	96,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	47,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
-	48,  // 56: netbank.journal.Command.issue_reset_code:type_name -> netbank.journal.IssueResetCode
-	50,  // 57: netbank.journal.Command.unlock_password:type_name -> netbank.journal.UnlockPassword
-	51,  // 58: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
-	46,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	88,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	97,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	108, // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	113, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	111, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
-	112, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
-	114, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	35,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	36,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	103, // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	105, // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	99,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	100, // 72: netbank.journal.Command.resolve_lost:type_name -> netbank.journal.ResolveLost
-	30,  // 73: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
-	98,  // 74: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	106, // 75: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	107, // 76: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	115, // 77: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	117, // 78: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	121, // 79: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	118, // 80: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
-	20,  // 81: netbank.journal.Command.allow_widening:type_name -> netbank.journal.AllowWidening
-	22,  // 82: netbank.journal.Command.list_widenings:type_name -> netbank.journal.ListWidenings
-	119, // 83: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
-	122, // 84: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	123, // 85: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	124, // 86: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	125, // 87: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	126, // 88: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	128, // 89: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	139, // 90: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	140, // 91: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	142, // 92: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	130, // 93: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	131, // 94: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	132, // 95: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	133, // 96: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	134, // 97: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	136, // 98: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	137, // 99: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	138, // 100: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	79,  // 101: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	80,  // 102: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	56,  // 103: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	57,  // 104: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	52,  // 105: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	92,  // 106: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	93,  // 107: netbank.journal.Command.sign_in_by_provider:type_name -> netbank.journal.SignInByProvider
-	14,  // 108: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 109: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	16,  // 110: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
-	25,  // 111: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	2,   // 112: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	16,  // 113: netbank.journal.PutCustomer.line:type_name -> netbank.journal.ImportLine
-	1,   // 114: netbank.journal.PutCustomer.sign_in:type_name -> netbank.journal.SignInWay
-	19,  // 115: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
-	2,   // 116: netbank.journal.ImportHistory.person:type_name -> netbank.journal.Person
-	18,  // 117: netbank.journal.ImportHistory.fields:type_name -> netbank.journal.FieldRevision
-	9,   // 118: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
-	21,  // 119: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
-	23,  // 120: netbank.journal.ListWidenings.changes:type_name -> netbank.journal.ListedChange
-	3,   // 121: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
-	3,   // 122: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	3,   // 123: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	4,   // 124: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	5,   // 125: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	5,   // 126: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	3,   // 127: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	41,  // 128: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	3,   // 129: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	92,  // 130: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	3,   // 131: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
-	32,  // 132: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
-	6,   // 133: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	4,   // 134: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	7,   // 135: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	7,   // 136: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	8,   // 137: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	8,   // 138: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	84,  // 139: netbank.journal.MoveLine.lanes:type_name -> netbank.journal.MoveLane
-	89,  // 140: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	32,  // 141: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	32,  // 142: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	32,  // 143: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	104, // 144: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
-	104, // 145: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	104, // 146: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
-	102, // 147: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	110, // 148: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
-	9,   // 149: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	28,  // 150: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	116, // 151: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	32,  // 152: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	120, // 153: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
-	32,  // 154: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	127, // 155: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	89,  // 156: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	129, // 157: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	129, // 158: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	135, // 159: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	141, // 160: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	161, // [161:161] is the sub-list for method output_type
-	161, // [161:161] is the sub-list for method input_type
-	161, // [161:161] is the sub-list for extension type_name
-	161, // [161:161] is the sub-list for extension extendee
-	0,   // [0:161] is the sub-list for field type_name
+	12,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
+	13,  // 1: netbank.journal.Command.put_partner:type_name -> netbank.journal.PutPartner
+	14,  // 2: netbank.journal.Command.lock_partner:type_name -> netbank.journal.LockPartner
+	16,  // 3: netbank.journal.Command.put_customer:type_name -> netbank.journal.PutCustomer
+	27,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
+	28,  // 5: netbank.journal.Command.keep_key:type_name -> netbank.journal.KeepKey
+	29,  // 6: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
+	30,  // 7: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
+	32,  // 8: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
+	39,  // 9: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
+	40,  // 10: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
+	43,  // 11: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
+	44,  // 12: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
+	45,  // 13: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
+	46,  // 14: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
+	47,  // 15: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
+	48,  // 16: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
+	49,  // 17: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
+	51,  // 18: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
+	59,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	60,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	61,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	64,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	65,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	66,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	67,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
+	50,  // 26: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
+	68,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	69,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	70,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	71,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	72,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	73,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	74,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	75,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	76,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	77,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	78,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	79,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	80,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	81,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	82,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	83,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	84,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	87,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	88,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	92,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	93,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
+	89,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	91,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	96,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	97,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	100, // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	101, // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	102, // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	53,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
+	54,  // 56: netbank.journal.Command.issue_reset_code:type_name -> netbank.journal.IssueResetCode
+	56,  // 57: netbank.journal.Command.unlock_password:type_name -> netbank.journal.UnlockPassword
+	57,  // 58: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	52,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	94,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	103, // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	114, // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	119, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	117, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
+	118, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
+	120, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	41,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	42,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	109, // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	111, // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	105, // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	106, // 72: netbank.journal.Command.resolve_lost:type_name -> netbank.journal.ResolveLost
+	31,  // 73: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
+	104, // 74: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	112, // 75: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	113, // 76: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	121, // 77: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	123, // 78: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	127, // 79: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	124, // 80: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
+	21,  // 81: netbank.journal.Command.allow_widening:type_name -> netbank.journal.AllowWidening
+	23,  // 82: netbank.journal.Command.list_widenings:type_name -> netbank.journal.ListWidenings
+	125, // 83: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
+	128, // 84: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	129, // 85: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	130, // 86: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	131, // 87: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	132, // 88: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	134, // 89: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	145, // 90: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	146, // 91: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	148, // 92: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	136, // 93: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	137, // 94: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	138, // 95: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	139, // 96: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	140, // 97: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	142, // 98: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	143, // 99: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	144, // 100: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	85,  // 101: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	86,  // 102: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	62,  // 103: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	63,  // 104: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	58,  // 105: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	98,  // 106: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	99,  // 107: netbank.journal.Command.sign_in_by_provider:type_name -> netbank.journal.SignInByProvider
+	34,  // 108: netbank.journal.Command.accept:type_name -> netbank.journal.Accept
+	35,  // 109: netbank.journal.Command.book:type_name -> netbank.journal.Book
+	36,  // 110: netbank.journal.Command.check_backlog:type_name -> netbank.journal.CheckBacklog
+	37,  // 111: netbank.journal.Command.release_backlog:type_name -> netbank.journal.ReleaseBacklog
+	38,  // 112: netbank.journal.Command.end_unbooked:type_name -> netbank.journal.EndUnbooked
+	15,  // 113: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 114: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	17,  // 115: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
+	26,  // 116: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	2,   // 117: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	17,  // 118: netbank.journal.PutCustomer.line:type_name -> netbank.journal.ImportLine
+	1,   // 119: netbank.journal.PutCustomer.sign_in:type_name -> netbank.journal.SignInWay
+	20,  // 120: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
+	2,   // 121: netbank.journal.ImportHistory.person:type_name -> netbank.journal.Person
+	19,  // 122: netbank.journal.ImportHistory.fields:type_name -> netbank.journal.FieldRevision
+	10,  // 123: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
+	22,  // 124: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
+	24,  // 125: netbank.journal.ListWidenings.changes:type_name -> netbank.journal.ListedChange
+	3,   // 126: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
+	3,   // 127: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	3,   // 128: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	32,  // 129: netbank.journal.Accept.confirmation:type_name -> netbank.journal.Authorise
+	4,   // 130: netbank.journal.CheckBacklog.step:type_name -> netbank.journal.BacklogCheck
+	5,   // 131: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	6,   // 132: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	6,   // 133: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	3,   // 134: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	47,  // 135: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	3,   // 136: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	98,  // 137: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	3,   // 138: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
+	33,  // 139: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
+	7,   // 140: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	5,   // 141: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	8,   // 142: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	8,   // 143: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	9,   // 144: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	9,   // 145: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	90,  // 146: netbank.journal.MoveLine.lanes:type_name -> netbank.journal.MoveLane
+	95,  // 147: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	33,  // 148: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	33,  // 149: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	33,  // 150: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	110, // 151: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
+	110, // 152: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	110, // 153: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
+	108, // 154: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	116, // 155: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
+	10,  // 156: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	29,  // 157: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	122, // 158: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	33,  // 159: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	126, // 160: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
+	33,  // 161: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	133, // 162: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	95,  // 163: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	135, // 164: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	135, // 165: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	141, // 166: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	147, // 167: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	168, // [168:168] is the sub-list for method output_type
+	168, // [168:168] is the sub-list for method input_type
+	168, // [168:168] is the sub-list for extension type_name
+	168, // [168:168] is the sub-list for extension extendee
+	0,   // [0:168] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -14067,18 +14511,23 @@ func file_journal_proto_init() {
 		(*Command_RehashPassword)(nil),
 		(*Command_SignInByPasskey)(nil),
 		(*Command_SignInByProvider)(nil),
+		(*Command_Accept)(nil),
+		(*Command_Book)(nil),
+		(*Command_CheckBacklog)(nil),
+		(*Command_ReleaseBacklog)(nil),
+		(*Command_EndUnbooked)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[73].OneofWrappers = []any{}
 	file_journal_proto_msgTypes[78].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[116].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[83].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[121].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
-			NumEnums:      10,
-			NumMessages:   133,
+			NumEnums:      11,
+			NumMessages:   138,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

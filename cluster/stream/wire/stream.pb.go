@@ -1536,6 +1536,8 @@ type Line struct {
 	Lanes         *Lanes                 `protobuf:"bytes,13,opt,name=lanes,proto3" json:"lanes,omitempty"`                                    // only when they have changed
 	Passwords     bool                   `protobuf:"varint,14,opt,name=passwords,proto3" json:"passwords,omitempty"`                           // customers who have a password may come in without a turn
 	ProviderFull  bool                   `protobuf:"varint,15,opt,name=provider_full,json=providerFull,proto3" json:"provider_full,omitempty"` // nobody may be sent to the identity provider now
+	BookLaterMs   int64                  `protobuf:"varint,16,opt,name=book_later_ms,json=bookLaterMs,proto3" json:"book_later_ms,omitempty"`  // how far away a bookBy may be; 0: it is ignored
+	Accepts       bool                   `protobuf:"varint,17,opt,name=accepts,proto3" json:"accepts,omitempty"`                               // confirmations may be accepted now
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1664,6 +1666,20 @@ func (x *Line) GetPasswords() bool {
 func (x *Line) GetProviderFull() bool {
 	if x != nil {
 		return x.ProviderFull
+	}
+	return false
+}
+
+func (x *Line) GetBookLaterMs() int64 {
+	if x != nil {
+		return x.BookLaterMs
+	}
+	return 0
+}
+
+func (x *Line) GetAccepts() bool {
+	if x != nil {
+		return x.Accepts
 	}
 	return false
 }
@@ -2707,6 +2723,8 @@ type Payment struct {
 	RefundedMinor       int64                  `protobuf:"varint,37,opt,name=refunded_minor,json=refundedMinor,proto3" json:"refunded_minor,omitempty"`
 	Receipt             bool                   `protobuf:"varint,38,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	Contradicted        bool                   `protobuf:"varint,45,opt,name=contradicted,proto3" json:"contradicted,omitempty"`
+	BookByMs            int64                  `protobuf:"varint,46,opt,name=book_by_ms,json=bookByMs,proto3" json:"book_by_ms,omitempty"`
+	Acceptance          *Acceptance            `protobuf:"bytes,47,opt,name=acceptance,proto3" json:"acceptance,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -3021,6 +3039,89 @@ func (x *Payment) GetContradicted() bool {
 	return false
 }
 
+func (x *Payment) GetBookByMs() int64 {
+	if x != nil {
+		return x.BookByMs
+	}
+	return 0
+}
+
+func (x *Payment) GetAcceptance() *Acceptance {
+	if x != nil {
+		return x.Acceptance
+	}
+	return nil
+}
+
+// Acceptance is a journal.Acceptance.
+type Acceptance struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	AtMs          int64                  `protobuf:"varint,1,opt,name=at_ms,json=atMs,proto3" json:"at_ms,omitempty"`
+	Customer      uint64                 `protobuf:"varint,2,opt,name=customer,proto3" json:"customer,omitempty"`
+	SessionEpoch  uint64                 `protobuf:"varint,3,opt,name=session_epoch,json=sessionEpoch,proto3" json:"session_epoch,omitempty"`
+	Factor        int32                  `protobuf:"varint,4,opt,name=factor,proto3" json:"factor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Acceptance) Reset() {
+	*x = Acceptance{}
+	mi := &file_stream_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Acceptance) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Acceptance) ProtoMessage() {}
+
+func (x *Acceptance) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Acceptance.ProtoReflect.Descriptor instead.
+func (*Acceptance) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *Acceptance) GetAtMs() int64 {
+	if x != nil {
+		return x.AtMs
+	}
+	return 0
+}
+
+func (x *Acceptance) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *Acceptance) GetSessionEpoch() uint64 {
+	if x != nil {
+		return x.SessionEpoch
+	}
+	return 0
+}
+
+func (x *Acceptance) GetFactor() int32 {
+	if x != nil {
+		return x.Factor
+	}
+	return 0
+}
+
 // Mandate is a journal.Mandate.
 type Mandate struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -3056,7 +3157,7 @@ type Mandate struct {
 
 func (x *Mandate) Reset() {
 	*x = Mandate{}
-	mi := &file_stream_proto_msgTypes[26]
+	mi := &file_stream_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3068,7 +3169,7 @@ func (x *Mandate) String() string {
 func (*Mandate) ProtoMessage() {}
 
 func (x *Mandate) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[26]
+	mi := &file_stream_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3081,7 +3182,7 @@ func (x *Mandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mandate.ProtoReflect.Descriptor instead.
 func (*Mandate) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{26}
+	return file_stream_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Mandate) GetId() []byte {
@@ -3278,7 +3379,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3290,7 +3391,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3303,7 +3404,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{27}
+	return file_stream_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PeriodicLimit) GetMinor() int64 {
@@ -3346,7 +3447,7 @@ type DailyLimit struct {
 
 func (x *DailyLimit) Reset() {
 	*x = DailyLimit{}
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3358,7 +3459,7 @@ func (x *DailyLimit) String() string {
 func (*DailyLimit) ProtoMessage() {}
 
 func (x *DailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3371,7 +3472,7 @@ func (x *DailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DailyLimit.ProtoReflect.Descriptor instead.
 func (*DailyLimit) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{28}
+	return file_stream_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DailyLimit) GetMost() *Money {
@@ -3418,7 +3519,7 @@ type Headroom struct {
 
 func (x *Headroom) Reset() {
 	*x = Headroom{}
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3430,7 +3531,7 @@ func (x *Headroom) String() string {
 func (*Headroom) ProtoMessage() {}
 
 func (x *Headroom) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3443,7 +3544,7 @@ func (x *Headroom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Headroom.ProtoReflect.Descriptor instead.
 func (*Headroom) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{29}
+	return file_stream_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Headroom) GetCurrency() string {
@@ -3510,7 +3611,7 @@ type Access struct {
 
 func (x *Access) Reset() {
 	*x = Access{}
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3522,7 +3623,7 @@ func (x *Access) String() string {
 func (*Access) ProtoMessage() {}
 
 func (x *Access) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3535,7 +3636,7 @@ func (x *Access) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Access.ProtoReflect.Descriptor instead.
 func (*Access) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{30}
+	return file_stream_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Access) GetEpoch() uint64 {
@@ -3591,7 +3692,7 @@ type Lane struct {
 
 func (x *Lane) Reset() {
 	*x = Lane{}
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3603,7 +3704,7 @@ func (x *Lane) String() string {
 func (*Lane) ProtoMessage() {}
 
 func (x *Lane) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3616,7 +3717,7 @@ func (x *Lane) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lane.ProtoReflect.Descriptor instead.
 func (*Lane) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{31}
+	return file_stream_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Lane) GetFailures() uint32 {
@@ -3655,7 +3756,7 @@ type Ask struct {
 
 func (x *Ask) Reset() {
 	*x = Ask{}
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3667,7 +3768,7 @@ func (x *Ask) String() string {
 func (*Ask) ProtoMessage() {}
 
 func (x *Ask) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3680,7 +3781,7 @@ func (x *Ask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ask.ProtoReflect.Descriptor instead.
 func (*Ask) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{32}
+	return file_stream_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Ask) GetId() uint64 {
@@ -3787,7 +3888,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3799,7 +3900,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3812,7 +3913,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{33}
+	return file_stream_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Search) GetPartner() uint32 {
@@ -3906,7 +4007,7 @@ type Campaigns struct {
 
 func (x *Campaigns) Reset() {
 	*x = Campaigns{}
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3918,7 +4019,7 @@ func (x *Campaigns) String() string {
 func (*Campaigns) ProtoMessage() {}
 
 func (x *Campaigns) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3931,7 +4032,7 @@ func (x *Campaigns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Campaigns.ProtoReflect.Descriptor instead.
 func (*Campaigns) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{34}
+	return file_stream_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Campaigns) GetPartner() uint32 {
@@ -3981,7 +4082,7 @@ type Days struct {
 
 func (x *Days) Reset() {
 	*x = Days{}
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3993,7 +4094,7 @@ func (x *Days) String() string {
 func (*Days) ProtoMessage() {}
 
 func (x *Days) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4006,7 +4107,7 @@ func (x *Days) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Days.ProtoReflect.Descriptor instead.
 func (*Days) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{35}
+	return file_stream_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Days) GetPartner() uint32 {
@@ -4056,7 +4157,7 @@ type Told struct {
 
 func (x *Told) Reset() {
 	*x = Told{}
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4068,7 +4169,7 @@ func (x *Told) String() string {
 func (*Told) ProtoMessage() {}
 
 func (x *Told) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4081,7 +4182,7 @@ func (x *Told) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Told.ProtoReflect.Descriptor instead.
 func (*Told) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{36}
+	return file_stream_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Told) GetId() uint64 {
@@ -4218,7 +4319,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4230,7 +4331,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4243,7 +4344,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{37}
+	return file_stream_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Place) GetAtMs() int64 {
@@ -4298,7 +4399,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4310,7 +4411,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4323,7 +4424,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{38}
+	return file_stream_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Forget) GetId() uint64 {
@@ -4348,7 +4449,7 @@ type Touched struct {
 
 func (x *Touched) Reset() {
 	*x = Touched{}
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4360,7 +4461,7 @@ func (x *Touched) String() string {
 func (*Touched) ProtoMessage() {}
 
 func (x *Touched) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4373,7 +4474,7 @@ func (x *Touched) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touched.ProtoReflect.Descriptor instead.
 func (*Touched) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{39}
+	return file_stream_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Touched) GetAll() bool {
@@ -4425,7 +4526,7 @@ type Marks struct {
 
 func (x *Marks) Reset() {
 	*x = Marks{}
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4437,7 +4538,7 @@ func (x *Marks) String() string {
 func (*Marks) ProtoMessage() {}
 
 func (x *Marks) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4450,7 +4551,7 @@ func (x *Marks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Marks.ProtoReflect.Descriptor instead.
 func (*Marks) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{40}
+	return file_stream_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Marks) GetDisputed() []byte {
@@ -4494,7 +4595,7 @@ type Touch struct {
 
 func (x *Touch) Reset() {
 	*x = Touch{}
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4506,7 +4607,7 @@ func (x *Touch) String() string {
 func (*Touch) ProtoMessage() {}
 
 func (x *Touch) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4519,7 +4620,7 @@ func (x *Touch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touch.ProtoReflect.Descriptor instead.
 func (*Touch) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{41}
+	return file_stream_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Touch) GetPart() uint32 {
@@ -4566,7 +4667,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4578,7 +4679,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4591,7 +4692,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{42}
+	return file_stream_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Settings) GetFirst() bool {
@@ -4646,7 +4747,7 @@ type Draining struct {
 
 func (x *Draining) Reset() {
 	*x = Draining{}
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4658,7 +4759,7 @@ func (x *Draining) String() string {
 func (*Draining) ProtoMessage() {}
 
 func (x *Draining) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4671,7 +4772,7 @@ func (x *Draining) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Draining.ProtoReflect.Descriptor instead.
 func (*Draining) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{43}
+	return file_stream_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Draining) GetSinceMs() int64 {
@@ -4699,7 +4800,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_stream_proto_msgTypes[44]
+	mi := &file_stream_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4711,7 +4812,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[44]
+	mi := &file_stream_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4724,7 +4825,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{44}
+	return file_stream_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *About) GetText() []byte {
@@ -4747,7 +4848,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_stream_proto_msgTypes[45]
+	mi := &file_stream_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4759,7 +4860,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[45]
+	mi := &file_stream_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4772,7 +4873,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{45}
+	return file_stream_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Key) GetId() uint32 {
@@ -4833,7 +4934,7 @@ type Partner struct {
 
 func (x *Partner) Reset() {
 	*x = Partner{}
-	mi := &file_stream_proto_msgTypes[46]
+	mi := &file_stream_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4845,7 +4946,7 @@ func (x *Partner) String() string {
 func (*Partner) ProtoMessage() {}
 
 func (x *Partner) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[46]
+	mi := &file_stream_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4858,7 +4959,7 @@ func (x *Partner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Partner.ProtoReflect.Descriptor instead.
 func (*Partner) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{46}
+	return file_stream_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Partner) GetId() uint32 {
@@ -4999,7 +5100,7 @@ type Customer struct {
 
 func (x *Customer) Reset() {
 	*x = Customer{}
-	mi := &file_stream_proto_msgTypes[47]
+	mi := &file_stream_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5011,7 +5112,7 @@ func (x *Customer) String() string {
 func (*Customer) ProtoMessage() {}
 
 func (x *Customer) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[47]
+	mi := &file_stream_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5024,7 +5125,7 @@ func (x *Customer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Customer.ProtoReflect.Descriptor instead.
 func (*Customer) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{47}
+	return file_stream_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Customer) GetId() uint64 {
@@ -5209,7 +5310,7 @@ type SentCode struct {
 
 func (x *SentCode) Reset() {
 	*x = SentCode{}
-	mi := &file_stream_proto_msgTypes[48]
+	mi := &file_stream_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5221,7 +5322,7 @@ func (x *SentCode) String() string {
 func (*SentCode) ProtoMessage() {}
 
 func (x *SentCode) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[48]
+	mi := &file_stream_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5234,7 +5335,7 @@ func (x *SentCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SentCode.ProtoReflect.Descriptor instead.
 func (*SentCode) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{48}
+	return file_stream_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SentCode) GetSubject() []byte {
@@ -5284,7 +5385,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_stream_proto_msgTypes[49]
+	mi := &file_stream_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5296,7 +5397,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[49]
+	mi := &file_stream_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5309,7 +5410,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{49}
+	return file_stream_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Block) GetAtMs() int64 {
@@ -5343,7 +5444,7 @@ type Money struct {
 
 func (x *Money) Reset() {
 	*x = Money{}
-	mi := &file_stream_proto_msgTypes[50]
+	mi := &file_stream_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5355,7 +5456,7 @@ func (x *Money) String() string {
 func (*Money) ProtoMessage() {}
 
 func (x *Money) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[50]
+	mi := &file_stream_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5368,7 +5469,7 @@ func (x *Money) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Money.ProtoReflect.Descriptor instead.
 func (*Money) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{50}
+	return file_stream_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Money) GetMinor() int64 {
@@ -5399,7 +5500,7 @@ type Passkey struct {
 
 func (x *Passkey) Reset() {
 	*x = Passkey{}
-	mi := &file_stream_proto_msgTypes[51]
+	mi := &file_stream_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5411,7 +5512,7 @@ func (x *Passkey) String() string {
 func (*Passkey) ProtoMessage() {}
 
 func (x *Passkey) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[51]
+	mi := &file_stream_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5424,7 +5525,7 @@ func (x *Passkey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passkey.ProtoReflect.Descriptor instead.
 func (*Passkey) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{51}
+	return file_stream_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Passkey) GetId() []byte {
@@ -5481,7 +5582,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_stream_proto_msgTypes[52]
+	mi := &file_stream_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5493,7 +5594,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[52]
+	mi := &file_stream_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5506,7 +5607,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{52}
+	return file_stream_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Account) GetNumber() string {
@@ -5540,19 +5641,20 @@ func (x *Account) GetIban() string {
 // Health says whether a coordinator keeps up with the journal.
 type Health struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	WriteUs       int64                  `protobuf:"varint,1,opt,name=write_us,json=writeUs,proto3" json:"write_us,omitempty"`          // how long an append to its log takes
-	Sick          bool                   `protobuf:"varint,2,opt,name=sick,proto3" json:"sick,omitempty"`                               // its disk is slow, or it is behind
-	Unfit         bool                   `protobuf:"varint,3,opt,name=unfit,proto3" json:"unfit,omitempty"`                             // it should not become the leader
-	Resigned      bool                   `protobuf:"varint,4,opt,name=resigned,proto3" json:"resigned,omitempty"`                       // it has given up the leadership lately
-	QuorumWell    bool                   `protobuf:"varint,5,opt,name=quorum_well,json=quorumWell,proto3" json:"quorum_well,omitempty"` // a quorum of the coordinators is not sick, according to the leader
-	Slow          bool                   `protobuf:"varint,6,opt,name=slow,proto3" json:"slow,omitempty"`                               // it writes or applies slowly. Otherwise the leader's links may be why it is behind
+	WriteUs       int64                  `protobuf:"varint,1,opt,name=write_us,json=writeUs,proto3" json:"write_us,omitempty"`             // how long an append to its log takes
+	Sick          bool                   `protobuf:"varint,2,opt,name=sick,proto3" json:"sick,omitempty"`                                  // its disk is slow, or it is behind
+	Unfit         bool                   `protobuf:"varint,3,opt,name=unfit,proto3" json:"unfit,omitempty"`                                // it should not become the leader
+	Resigned      bool                   `protobuf:"varint,4,opt,name=resigned,proto3" json:"resigned,omitempty"`                          // it has given up the leadership lately
+	QuorumWell    bool                   `protobuf:"varint,5,opt,name=quorum_well,json=quorumWell,proto3" json:"quorum_well,omitempty"`    // a quorum of the coordinators is not sick, according to the leader
+	Slow          bool                   `protobuf:"varint,6,opt,name=slow,proto3" json:"slow,omitempty"`                                  // it writes or applies slowly. Otherwise the leader's links may be why it is behind
+	SeesArchive   bool                   `protobuf:"varint,7,opt,name=sees_archive,json=seesArchive,proto3" json:"sees_archive,omitempty"` // it could go on with the archive
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Health) Reset() {
 	*x = Health{}
-	mi := &file_stream_proto_msgTypes[53]
+	mi := &file_stream_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5564,7 +5666,7 @@ func (x *Health) String() string {
 func (*Health) ProtoMessage() {}
 
 func (x *Health) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[53]
+	mi := &file_stream_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5577,7 +5679,7 @@ func (x *Health) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Health.ProtoReflect.Descriptor instead.
 func (*Health) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{53}
+	return file_stream_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Health) GetWriteUs() int64 {
@@ -5618,6 +5720,13 @@ func (x *Health) GetQuorumWell() bool {
 func (x *Health) GetSlow() bool {
 	if x != nil {
 		return x.Slow
+	}
+	return false
+}
+
+func (x *Health) GetSeesArchive() bool {
+	if x != nil {
+		return x.SeesArchive
 	}
 	return false
 }
@@ -5731,7 +5840,7 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\bR\bapproved\"H\n" +
 	"\x06Levels\x12\x14\n" +
 	"\x05words\x18\x01 \x03(\x06R\x05words\x12(\n" +
-	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\xba\x03\n" +
+	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\xf8\x03\n" +
 	"\x04Line\x12\x16\n" +
 	"\x06closed\x18\x01 \x01(\bR\x06closed\x12!\n" +
 	"\fwatermark_ms\x18\x02 \x01(\x03R\vwatermarkMs\x12\x1d\n" +
@@ -5748,7 +5857,9 @@ const file_stream_proto_rawDesc = "" +
 	"\x04fair\x18\f \x01(\bR\x04fair\x12+\n" +
 	"\x05lanes\x18\r \x01(\v2\x15.netbank.stream.LanesR\x05lanes\x12\x1c\n" +
 	"\tpasswords\x18\x0e \x01(\bR\tpasswords\x12#\n" +
-	"\rprovider_full\x18\x0f \x01(\bR\fproviderFullJ\x04\b\x04\x10\x05\"y\n" +
+	"\rprovider_full\x18\x0f \x01(\bR\fproviderFull\x12\"\n" +
+	"\rbook_later_ms\x18\x10 \x01(\x03R\vbookLaterMs\x12\x18\n" +
+	"\aaccepts\x18\x11 \x01(\bR\aacceptsJ\x04\b\x04\x10\x05\"y\n" +
 	"\x05Lanes\x120\n" +
 	"\x06active\x18\x01 \x03(\v2\x18.netbank.stream.LineLaneR\x06active\x12\x1d\n" +
 	"\n" +
@@ -5841,8 +5952,7 @@ const file_stream_proto_rawDesc = "" +
 	"\aLeaving\"\x1c\n" +
 	"\n" +
 	"Connection\x12\x0e\n" +
-	"\x02up\x18\x01 \x01(\bR\x02up\"\xb1\n" +
-	"\n" +
+	"\x02up\x18\x01 \x01(\bR\x02up\"\x8b\v\n" +
 	"\aPayment\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x18\n" +
 	"\apartner\x18\x02 \x01(\rR\apartner\x12\x14\n" +
@@ -5893,7 +6003,18 @@ const file_stream_proto_rawDesc = "" +
 	"parent_rrn\x18$ \x01(\tR\tparentRrn\x12%\n" +
 	"\x0erefunded_minor\x18% \x01(\x03R\rrefundedMinor\x12\x18\n" +
 	"\areceipt\x18& \x01(\bR\areceipt\x12\"\n" +
-	"\fcontradicted\x18- \x01(\bR\fcontradicted\"\xcf\x06\n" +
+	"\fcontradicted\x18- \x01(\bR\fcontradicted\x12\x1c\n" +
+	"\n" +
+	"book_by_ms\x18. \x01(\x03R\bbookByMs\x12:\n" +
+	"\n" +
+	"acceptance\x18/ \x01(\v2\x1a.netbank.stream.AcceptanceR\n" +
+	"acceptance\"z\n" +
+	"\n" +
+	"Acceptance\x12\x13\n" +
+	"\x05at_ms\x18\x01 \x01(\x03R\x04atMs\x12\x1a\n" +
+	"\bcustomer\x18\x02 \x01(\x04R\bcustomer\x12#\n" +
+	"\rsession_epoch\x18\x03 \x01(\x04R\fsessionEpoch\x12\x16\n" +
+	"\x06factor\x18\x04 \x01(\x05R\x06factor\"\xcf\x06\n" +
 	"\aMandate\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x18\n" +
 	"\apartner\x18\x02 \x01(\rR\apartner\x12\x16\n" +
@@ -6143,7 +6264,7 @@ const file_stream_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\x12\x14\n" +
 	"\x05label\x18\x03 \x01(\tR\x05label\x12\x12\n" +
-	"\x04iban\x18\x04 \x01(\tR\x04iban\"\x9e\x01\n" +
+	"\x04iban\x18\x04 \x01(\tR\x04iban\"\xc1\x01\n" +
 	"\x06Health\x12\x19\n" +
 	"\bwrite_us\x18\x01 \x01(\x03R\awriteUs\x12\x12\n" +
 	"\x04sick\x18\x02 \x01(\bR\x04sick\x12\x14\n" +
@@ -6151,7 +6272,8 @@ const file_stream_proto_rawDesc = "" +
 	"\bresigned\x18\x04 \x01(\bR\bresigned\x12\x1f\n" +
 	"\vquorum_well\x18\x05 \x01(\bR\n" +
 	"quorumWell\x12\x12\n" +
-	"\x04slow\x18\x06 \x01(\bR\x04slow*C\n" +
+	"\x04slow\x18\x06 \x01(\bR\x04slow\x12!\n" +
+	"\fsees_archive\x18\a \x01(\bR\vseesArchive*C\n" +
 	"\x04Role\x12\x14\n" +
 	"\x10ROLE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10ROLE_COORDINATOR\x10\x01\x12\x0f\n" +
@@ -6201,7 +6323,7 @@ func file_stream_proto_rawDescGZIP() []byte {
 }
 
 var file_stream_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_stream_proto_goTypes = []any{
 	(Role)(0),             // 0: netbank.stream.Role
 	(Kind)(0),             // 1: netbank.stream.Kind
@@ -6233,34 +6355,35 @@ var file_stream_proto_goTypes = []any{
 	(*Leaving)(nil),       // 27: netbank.stream.Leaving
 	(*Connection)(nil),    // 28: netbank.stream.Connection
 	(*Payment)(nil),       // 29: netbank.stream.Payment
-	(*Mandate)(nil),       // 30: netbank.stream.Mandate
-	(*PeriodicLimit)(nil), // 31: netbank.stream.PeriodicLimit
-	(*DailyLimit)(nil),    // 32: netbank.stream.DailyLimit
-	(*Headroom)(nil),      // 33: netbank.stream.Headroom
-	(*Access)(nil),        // 34: netbank.stream.Access
-	(*Lane)(nil),          // 35: netbank.stream.Lane
-	(*Ask)(nil),           // 36: netbank.stream.Ask
-	(*Search)(nil),        // 37: netbank.stream.Search
-	(*Campaigns)(nil),     // 38: netbank.stream.Campaigns
-	(*Days)(nil),          // 39: netbank.stream.Days
-	(*Told)(nil),          // 40: netbank.stream.Told
-	(*Place)(nil),         // 41: netbank.stream.Place
-	(*Forget)(nil),        // 42: netbank.stream.Forget
-	(*Touched)(nil),       // 43: netbank.stream.Touched
-	(*Marks)(nil),         // 44: netbank.stream.Marks
-	(*Touch)(nil),         // 45: netbank.stream.Touch
-	(*Settings)(nil),      // 46: netbank.stream.Settings
-	(*Draining)(nil),      // 47: netbank.stream.Draining
-	(*About)(nil),         // 48: netbank.stream.About
-	(*Key)(nil),           // 49: netbank.stream.Key
-	(*Partner)(nil),       // 50: netbank.stream.Partner
-	(*Customer)(nil),      // 51: netbank.stream.Customer
-	(*SentCode)(nil),      // 52: netbank.stream.SentCode
-	(*Block)(nil),         // 53: netbank.stream.Block
-	(*Money)(nil),         // 54: netbank.stream.Money
-	(*Passkey)(nil),       // 55: netbank.stream.Passkey
-	(*Account)(nil),       // 56: netbank.stream.Account
-	(*Health)(nil),        // 57: netbank.stream.Health
+	(*Acceptance)(nil),    // 30: netbank.stream.Acceptance
+	(*Mandate)(nil),       // 31: netbank.stream.Mandate
+	(*PeriodicLimit)(nil), // 32: netbank.stream.PeriodicLimit
+	(*DailyLimit)(nil),    // 33: netbank.stream.DailyLimit
+	(*Headroom)(nil),      // 34: netbank.stream.Headroom
+	(*Access)(nil),        // 35: netbank.stream.Access
+	(*Lane)(nil),          // 36: netbank.stream.Lane
+	(*Ask)(nil),           // 37: netbank.stream.Ask
+	(*Search)(nil),        // 38: netbank.stream.Search
+	(*Campaigns)(nil),     // 39: netbank.stream.Campaigns
+	(*Days)(nil),          // 40: netbank.stream.Days
+	(*Told)(nil),          // 41: netbank.stream.Told
+	(*Place)(nil),         // 42: netbank.stream.Place
+	(*Forget)(nil),        // 43: netbank.stream.Forget
+	(*Touched)(nil),       // 44: netbank.stream.Touched
+	(*Marks)(nil),         // 45: netbank.stream.Marks
+	(*Touch)(nil),         // 46: netbank.stream.Touch
+	(*Settings)(nil),      // 47: netbank.stream.Settings
+	(*Draining)(nil),      // 48: netbank.stream.Draining
+	(*About)(nil),         // 49: netbank.stream.About
+	(*Key)(nil),           // 50: netbank.stream.Key
+	(*Partner)(nil),       // 51: netbank.stream.Partner
+	(*Customer)(nil),      // 52: netbank.stream.Customer
+	(*SentCode)(nil),      // 53: netbank.stream.SentCode
+	(*Block)(nil),         // 54: netbank.stream.Block
+	(*Money)(nil),         // 55: netbank.stream.Money
+	(*Passkey)(nil),       // 56: netbank.stream.Passkey
+	(*Account)(nil),       // 57: netbank.stream.Account
+	(*Health)(nil),        // 58: netbank.stream.Health
 }
 var file_stream_proto_depIdxs = []int32{
 	5,  // 0: netbank.stream.Frame.messages:type_name -> netbank.stream.Message
@@ -6276,20 +6399,20 @@ var file_stream_proto_depIdxs = []int32{
 	19, // 10: netbank.stream.Message.heartbeat:type_name -> netbank.stream.Heartbeat
 	25, // 11: netbank.stream.Message.open:type_name -> netbank.stream.Open
 	27, // 12: netbank.stream.Message.leaving:type_name -> netbank.stream.Leaving
-	36, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
-	40, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
-	42, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
-	46, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
-	48, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
+	37, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
+	41, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
+	43, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
+	47, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
+	49, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
 	28, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
-	43, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
-	44, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
+	44, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
+	45, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
 	0,  // 21: netbank.stream.Hello.role:type_name -> netbank.stream.Role
 	14, // 22: netbank.stream.Welcome.levels:type_name -> netbank.stream.Levels
 	1,  // 23: netbank.stream.Call.kind:type_name -> netbank.stream.Kind
 	2,  // 24: netbank.stream.Result.error:type_name -> netbank.stream.Error
 	29, // 25: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
-	34, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
+	35, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
 	29, // 27: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
 	9,  // 28: netbank.stream.Answered.next:type_name -> netbank.stream.Call
 	15, // 29: netbank.stream.Levels.line:type_name -> netbank.stream.Line
@@ -6297,7 +6420,7 @@ var file_stream_proto_depIdxs = []int32{
 	16, // 31: netbank.stream.Line.lanes:type_name -> netbank.stream.Lanes
 	17, // 32: netbank.stream.Lanes.active:type_name -> netbank.stream.LineLane
 	18, // 33: netbank.stream.LineLane.turns:type_name -> netbank.stream.Turn
-	57, // 34: netbank.stream.Heartbeat.health:type_name -> netbank.stream.Health
+	58, // 34: netbank.stream.Heartbeat.health:type_name -> netbank.stream.Health
 	23, // 35: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
 	23, // 36: netbank.stream.Heartbeat.lane_attendance:type_name -> netbank.stream.Attendance
 	22, // 37: netbank.stream.Heartbeat.grant_ages:type_name -> netbank.stream.GrantAge
@@ -6307,38 +6430,39 @@ var file_stream_proto_depIdxs = []int32{
 	24, // 41: netbank.stream.Attendance.turned_away:type_name -> netbank.stream.Places
 	24, // 42: netbank.stream.Attendance.asleep:type_name -> netbank.stream.Places
 	26, // 43: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
-	31, // 44: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
-	54, // 45: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
-	35, // 46: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
-	3,  // 47: netbank.stream.Ask.what:type_name -> netbank.stream.What
-	37, // 48: netbank.stream.Ask.search:type_name -> netbank.stream.Search
-	39, // 49: netbank.stream.Ask.days:type_name -> netbank.stream.Days
-	38, // 50: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
-	29, // 51: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
-	51, // 52: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
-	34, // 53: netbank.stream.Told.access:type_name -> netbank.stream.Access
-	29, // 54: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
-	41, // 55: netbank.stream.Told.place:type_name -> netbank.stream.Place
-	53, // 56: netbank.stream.Told.block:type_name -> netbank.stream.Block
-	30, // 57: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
-	45, // 58: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
-	34, // 59: netbank.stream.Touch.access:type_name -> netbank.stream.Access
-	49, // 60: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
-	50, // 61: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
-	47, // 62: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
-	54, // 63: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
-	53, // 64: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
-	56, // 65: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
-	55, // 66: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
-	54, // 67: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
-	32, // 68: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
-	33, // 69: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
-	52, // 70: netbank.stream.Customer.codes:type_name -> netbank.stream.SentCode
-	71, // [71:71] is the sub-list for method output_type
-	71, // [71:71] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	30, // 44: netbank.stream.Payment.acceptance:type_name -> netbank.stream.Acceptance
+	32, // 45: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
+	55, // 46: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
+	36, // 47: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
+	3,  // 48: netbank.stream.Ask.what:type_name -> netbank.stream.What
+	38, // 49: netbank.stream.Ask.search:type_name -> netbank.stream.Search
+	40, // 50: netbank.stream.Ask.days:type_name -> netbank.stream.Days
+	39, // 51: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
+	29, // 52: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
+	52, // 53: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
+	35, // 54: netbank.stream.Told.access:type_name -> netbank.stream.Access
+	29, // 55: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
+	42, // 56: netbank.stream.Told.place:type_name -> netbank.stream.Place
+	54, // 57: netbank.stream.Told.block:type_name -> netbank.stream.Block
+	31, // 58: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
+	46, // 59: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
+	35, // 60: netbank.stream.Touch.access:type_name -> netbank.stream.Access
+	50, // 61: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
+	51, // 62: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
+	48, // 63: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
+	55, // 64: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
+	54, // 65: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
+	57, // 66: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
+	56, // 67: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
+	55, // 68: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
+	33, // 69: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
+	34, // 70: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
+	53, // 71: netbank.stream.Customer.codes:type_name -> netbank.stream.SentCode
+	72, // [72:72] is the sub-list for method output_type
+	72, // [72:72] is the sub-list for method input_type
+	72, // [72:72] is the sub-list for extension type_name
+	72, // [72:72] is the sub-list for extension extendee
+	0,  // [0:72] is the sub-list for field type_name
 }
 
 func init() { file_stream_proto_init() }
@@ -6375,7 +6499,7 @@ func file_stream_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_stream_proto_rawDesc), len(file_stream_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   54,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
