@@ -43,6 +43,10 @@ const (
 	QueueLostAfter = 1500 * time.Millisecond
 	// QueueAskWait is how long AwaitQueued waits for an answer of a leader. It is longer than an election takes.
 	QueueAskWait = 3 * time.Second
+	// AcceptMargin is how much time must be left until a payment's bookBy for its confirmation to be accepted.
+	AcceptMargin = 5 * time.Minute
+	// BookLaterMax bounds Config.BookLater.
+	BookLaterMax = 24 * time.Hour
 	// ExpressBudget is the longest that a debit or refund waits for its outcome. It ends well before
 	// journal.ExpressDeadline, and long after journal.AnsweredWithin.
 	ExpressBudget = 10 * time.Second
@@ -232,6 +236,9 @@ type Config struct {
 	// FairLine gives each partner its own lanes in the line, and the limits on payments their reserves. The leader records
 	// its setting in the journal as soon as the line is open and all nodes are upgraded.
 	FairLine bool
+	// BookLater is how far away a payment's bookBy may be, up to BookLaterMax. With 0, or without Line, nothing new is accepted.
+	// The setting of the leading node counts. A backlog moves only while CheckArchive finds the archive current.
+	BookLater time.Duration
 	// Statistics makes the journal count payments once this node leads, and makes this node report its refusals.
 	Statistics bool
 	// SignIns returns how many passwords this node can check per second, or 0 if unknown. It must not block. nil means
@@ -303,6 +310,8 @@ func (c Config) validate() error {
 		return fmt.Errorf("cluster: the ceilings of reserve and emergency are %d and %d; each may be 0 to %d", c.Reserve, c.Emergency, gate.CeilingMax)
 	case c.CloseWait < 0 || c.CloseWait > time.Minute:
 		return fmt.Errorf("cluster: close wait %v is not between 0 and 1m; leave it 0 for %v", c.CloseWait, CloseWaitDefault)
+	case c.BookLater < 0 || c.BookLater > BookLaterMax:
+		return fmt.Errorf("cluster: book later %v is not between 0 and %v; leave it 0 to accept nothing", c.BookLater, BookLaterMax)
 	case c.CacheEntries < 0 || c.CacheEntries > CacheEntriesMax:
 		return fmt.Errorf("cluster: a cache of %d entries; it may have up to %d, or 0 for none", c.CacheEntries, CacheEntriesMax)
 	}

@@ -12,7 +12,7 @@ import (
 
 // Confirm authorises a payment and sends it to the core. It returns with the outcome, or at the end of the budget with
 // the payment as it then stands. If the payment has already been confirmed, it is not authorised again: Confirm waits
-// for the same outcome and returns the verdict Attached.
+// for the same outcome and returns the verdict Attached. Confirm never accepts, and answers NotAllowed for a payment in the backlog.
 //
 // A Refusal is certain: for this call nothing was sent, and nothing was or will be charged. Once the gate has granted a
 // seat, Confirm returns no more refusals, only states. After ErrNoLeader, ErrOverloaded and ErrClosed nothing was done.
@@ -99,10 +99,10 @@ func (n *Node) earlyResult(x *Confirmation, p journal.Payment, ok bool) (done Co
 		return Confirmed{}, false // this copy of the journal may be behind: the leader knows
 	case !ok:
 		return Confirmed{Verdict: journal.NotFound}, true
-	case p.State == journal.StateReceived:
+	case p.AwaitsConfirmation():
 		return Confirmed{}, false
 	case !p.ConfirmedBy(x.Customer, x.SessionEpoch):
-		// Cancelled or expired, or confirmed by somebody else: nothing to attach to.
+		// Cancelled, expired or accepted, or confirmed by somebody else: nothing to attach to.
 		return Confirmed{Verdict: journal.NotAllowed, Payment: p}, true
 	case isOutcome(p.State):
 		return Confirmed{Verdict: journal.Attached, Payment: p}, true
@@ -238,8 +238,11 @@ func (n *Node) Unconfirmed(id journal.PaymentID, customer journal.CustomerID) bo
 		}
 	}
 	p, ok, err := n.reader.payment(id)
-	elsewhere := p.Executor != journal.Executor{} && p.Executor != n.executor // this process knows what waits here
-	return ok && err == nil && p.State == journal.StateReceived && !elsewhere && !n.Confirming(id)
+	// This process knows which confirmations wait here. It does not follow an Accept whose result is unknown, but the journal
+	// refuses that once the attempt is closed.
+	knownHere := p.Executor == n.executor && p.BookBy == 0
+	mayWait := p.Executor != journal.Executor{} && !knownHere
+	return ok && err == nil && p.State == journal.StateReceived && !mayWait && !n.Confirming(id)
 }
 
 // authorise creates the command that a grant commits.
@@ -248,18 +251,19 @@ func (n *Node) authorise(c *call, x *Confirmation) {
 	if c.queued { // session and code must not expire while it waits
 		clicked = n.Now()
 	}
-	c.cmd = &journal.Command{
-		Id: newCommandID(),
-		Body: &command.Command_Authorise{Authorise: &command.Authorise{
-			PaymentId: c.payment[:], Node: uint32(n.executor.Node), Incarnation: n.executor.Incarnation,
-			Customer: uint64(x.Customer), SessionEpoch: uint64(x.SessionEpoch), SessionExpiresMs: int64(x.SessionExpires),
-			AmountMinor: x.Amount.Minor, Currency: x.Amount.Currency,
-			CreditorAccount: x.CreditorAccount, CreditorName: x.CreditorName, DebtorAccount: x.DebtorAccount,
-			Factor: x.Proof.Factor, FactorStep: x.Proof.Step, Credential: bytes.Clone(x.Proof.Credential), SignCount: x.Proof.SignCount,
-			Synced: x.Proof.Synced, SentTo: bytes.Clone(x.Proof.SentTo), KnownDevice: x.KnownDevice, TotpMaxMinor: x.TOTPMax, ClickedMs: int64(clicked),
-		}},
-	}
+	c.cmd = &journal.Command{Id: newCommandID(), Body: &command.Command_Authorise{Authorise: n.authorisation(x, c.payment[:], clicked)}}
 	c.size = sizeInEntry(c.cmd)
+}
+
+func (n *Node) authorisation(x *Confirmation, payment []byte, clicked journal.Millis) *command.Authorise {
+	return &command.Authorise{
+		PaymentId: payment, Node: uint32(n.executor.Node), Incarnation: n.executor.Incarnation,
+		Customer: uint64(x.Customer), SessionEpoch: uint64(x.SessionEpoch), SessionExpiresMs: int64(x.SessionExpires),
+		AmountMinor: x.Amount.Minor, Currency: x.Amount.Currency,
+		CreditorAccount: x.CreditorAccount, CreditorName: x.CreditorName, DebtorAccount: x.DebtorAccount,
+		Factor: x.Proof.Factor, FactorStep: x.Proof.Step, Credential: bytes.Clone(x.Proof.Credential), SignCount: x.Proof.SignCount,
+		Synced: x.Proof.Synced, SentTo: bytes.Clone(x.Proof.SentTo), KnownDevice: x.KnownDevice, TotpMaxMinor: x.TOTPMax, ClickedMs: int64(clicked),
+	}
 }
 
 // Await waits until the payment's version is above the given one, or until the deadline, at most WaitMax from now. It

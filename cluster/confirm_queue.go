@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -18,15 +19,15 @@ type QueuePlace struct {
 	Expected time.Duration // how much longer it waits for its seat; 0 while the core is silent or cannot be reached
 }
 
-// Queued reports whether the leader has a confirmation of the payment. It takes at most UnconfirmedWait. False proves
+// Queued reports whether the leader has a confirmation of the payment, in its queue or in the backlog. It takes at most UnconfirmedWait. False proves
 // nothing: see Unconfirmed.
 func (n *Node) Queued(id journal.PaymentID) bool {
 	place, _ := n.catchUp(id, UnconfirmedWait)
 	return place.Waits
 }
 
-// QueuedOf lists at most HistoryMax received payments whose confirmation by a customer waits at the leader, newest first. One
-// that is granted meanwhile is in a later answer of PaymentsOf. The error is ErrUnavailable if no leader answers within CatchUpMax.
+// QueuedOf lists at most HistoryMax received payments whose confirmation by a customer waits at the leader or in the backlog,
+// newest first. One that is granted meanwhile is in a later answer of PaymentsOf. The error is ErrUnavailable if no leader answers within CatchUpMax.
 func (n *Node) QueuedOf(customer journal.CustomerID) (queued []journal.Payment, err error) {
 	c := &call{customer: customer}
 	if !n.askApplied(c, CatchUpMax) {
@@ -111,7 +112,7 @@ func (n *Node) changesBefore(p *journal.Payment, over <-chan time.Time) bool {
 func (l *leader) expectedWait(c *call) time.Duration {
 	ahead := 0
 	if c.stage.Load() == pending {
-		ahead = l.gate.Snapshot().QueuedBy[gate.Confirm] - int(l.arrivals-c.arrival)
+		ahead = l.customersSnapshot().QueuedBy[gate.Confirm] - int(l.arrivals-c.arrival)
 	}
 	wait, known := l.gate.QueueWait(ahead)
 	if !known || l.cutOff(c) {
@@ -159,15 +160,31 @@ func (l *leader) indexByCustomer(c *call) {
 
 // queuedOf returns at most HistoryMax payments of which the leader has a customer's confirmation, newest first.
 func (l *leader) queuedOf(customer journal.CustomerID) (ids [][]byte) {
+	var accepted []journal.PaymentID
+	if customer != 0 {
+		l.n.log.View(func(m *journal.Machine) { accepted = m.AcceptedOf(customer) })
+	}
 	for _, c := range slices.Backward(l.byCustomer[customer]) {
-		if len(ids) == HistoryMax || !l.underWay(c) {
+		if len(ids)+len(accepted) == HistoryMax || !l.underWay(c) || slices.Contains(accepted, c.payment) {
 			continue
 		}
-		if verdict, _ := l.clickVerdict(c); verdict == journal.Done {
+		if l.stillCounts(c) {
 			ids = append(ids, c.payment[:])
 		}
 	}
+	for _, id := range accepted {
+		ids = append(ids, id[:])
+	}
 	return ids
+}
+
+// inBacklog reports whether a payment is accepted and waits for its grant.
+func (l *leader) inBacklog(id journal.PaymentID) bool {
+	if id == (journal.PaymentID{}) || l.n.cfg.BookLater == 0 && l.backlog.length == 0 {
+		return false
+	}
+	s, _ := l.n.reader.standing(id)
+	return s.Reason == journal.ReasonAccepted
 }
 
 // waitsWithCode returns the confirmation that is under way with this code of a customer's authenticator, or nil.
@@ -207,13 +224,21 @@ type provenChange interface {
 // takesWaitingCode reports whether a command would use up the code of a waiting confirmation. If the code is used already, the
 // command may be the repetition of one that has taken effect, which only the journal can answer.
 func (l *leader) takesWaitingCode(cmd *journal.Command) bool {
+	if x := cmd.GetAccept().GetConfirmation(); x != nil {
+		first := l.waitsWithCode(x.Customer, x.Factor, x.FactorStep)
+		return first != nil && !bytes.Equal(first.payment[:], x.PaymentId) && l.stillCounts(first)
+	}
 	for _, x := range [...]provenChange{cmd.GetPutPasskey(), cmd.GetDropPasskey(), cmd.GetReplacePassword(), cmd.GetSetDailyLimit()} {
 		if first := l.waitsWithCode(x.GetCustomer(), x.GetProof().GetFactor(), x.GetProof().GetStep()); first != nil {
-			verdict, _ := l.clickVerdict(first)
-			return verdict == journal.Done
+			return l.stillCounts(first)
 		}
 	}
 	return false
+}
+
+func (l *leader) stillCounts(c *call) bool {
+	verdict, _ := l.clickVerdict(c)
+	return verdict == journal.Done
 }
 
 func (l *leader) underWay(c *call) bool { return l.confirmations[c.payment.Request()] == c }

@@ -42,6 +42,7 @@ func TestEveryRecordSurvivesEncoding(t *testing.T) {
 		l.Pace.PerSecond, l.Pace.Then = rate.Draw(t, "now"), rate.Draw(t, "then")
 		l.Pace.SlowFor = time.Duration(wait.Draw(t, "slow")) * time.Millisecond
 		l.WaitMax = time.Duration(wait.Draw(t, "longest")) * time.Millisecond
+		l.BookLater = time.Duration(wait.Draw(t, "later")) * time.Millisecond
 		l.Lanes = nil // see TestLanesSurviveEncoding
 		var last gate.Turn
 		for i := range l.Pace.Turns { // in ascending order

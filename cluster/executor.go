@@ -85,7 +85,8 @@ func (n *Node) send(c *call, term uint64, p *journal.Payment) Answer {
 		return n.refunder.Refund(ctx, debitOf(p), sendBefore)
 	}
 	d := debitOf(p)
-	d.Factor = cmp.Or(journal.FactorName(c.cmd.GetAuthorise().GetFactor()), journal.FactorMandate)
+	factor := cmp.Or(c.cmd.GetAuthorise().GetFactor(), p.Acceptance.Factor)
+	d.Factor = cmp.Or(journal.FactorName(factor), journal.FactorMandate)
 	return n.core.Debit(ctx, d, sendBefore)
 }
 

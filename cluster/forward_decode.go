@@ -61,6 +61,8 @@ func decodeCall(peer stream.Identity, m *wire.Call, now gate.Time) *call {
 		return journal.NodeID(g.GetNode()) == peer.Node && g.GetIncarnation() == peer.Incarnation
 	}
 	switch grant, express := journal.GrantOf(c.cmd), c.cmd.GetExpress(); {
+	case c.cmd.GetBook() != nil, c.cmd.GetCheckBacklog() != nil: // rule 10: they rest on what one leader has seen in its own term
+		rc.invalid = true
 	case grant != nil:
 		rc.invalid = c.kind != kindAuthorise || len(grant.GetPaymentId()) != len(c.payment) || !names(grant) ||
 			express != nil && (len(express.Parent) != len(c.payment) || c.class != gate.Express || c.partner != express.Partner)

@@ -64,7 +64,7 @@ func (n *Node) addHealth(beat *wire.Heartbeat) {
 	stats := n.log.Stats()
 	beat.Health = &wire.Health{
 		WriteUs: stream.Micros(stats.WriteDelay), Sick: h.sick(), Unfit: h.unfit(), Resigned: h.resigned, QuorumWell: h.QuorumWell,
-		Slow: h.DiskSlow || stats.CommitIndex > stats.AppliedIndex+backlogMax,
+		Slow: h.DiskSlow || stats.CommitIndex > stats.AppliedIndex+backlogMax, SeesArchive: n.archiveWorks.Load(),
 	}
 }
 

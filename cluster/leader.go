@@ -37,6 +37,7 @@ type leader struct {
 
 	gate          *gate.Gate
 	line          lineController
+	backlog       backlogController
 	ticket        gate.Ticket // the last one issued; increases across leaderships, so that a seat keeps its name
 	calls         map[gate.Ticket]*call
 	detached      map[gate.Ticket]*call // possibly inside the core, with nobody waiting for them
@@ -165,7 +166,7 @@ func (l *leader) idle() {
 
 // tickInterval returns how long the leader may sleep if nothing happens.
 func (l *leader) tickInterval() time.Duration {
-	busy := len(l.calls)+len(l.detached)+l.urgent.len()+l.ordinary.len() > 0 || l.n.Line().Closed || l.now < l.line.heldUntil
+	busy := len(l.calls)+len(l.detached)+l.urgent.len()+l.ordinary.len()+l.backlog.length > 0 || l.n.Line().Closed || l.now < l.line.heldUntil
 	if l.phase == ready && busy {
 		return fineTick
 	}
@@ -211,7 +212,8 @@ func (l *leader) dispatch(c *call) {
 			c.finish()
 			return
 		}
-		if l.holdsCreate(c.cmd) && c.stage.CompareAndSwap(pending, offered) {
+		held := l.holdsCreate(c.cmd) || c.cmd.GetAccept() != nil && !l.accepts()
+		if held && c.stage.CompareAndSwap(pending, offered) {
 			c.result.Verdict = journal.Held
 			c.finish()
 			return
@@ -326,6 +328,7 @@ func (l *leader) stepDown() {
 	l.phase = following
 	l.gate = nil
 	l.line = lineController{}
+	l.backlog = backlogController{}
 	l.balances = balanceBreaker{}
 	l.resignation = resignation{}
 	l.commits = commitTimer{proposed: l.commits.proposed} // those entries still return
@@ -390,6 +393,7 @@ func (l *leader) establishLeadership(term uint64, vote clockVote) {
 	l.negotiateVersion()
 	l.adoptOwnSeats()
 	l.occupy(open)
+	l.startBacklog()
 	l.startLine()
 	l.phase = ready
 	l.allCutOff = false
@@ -499,6 +503,7 @@ func (l *leader) tick() {
 		l.decide(l.gate.Tick(l.now, l.decisions[:0]))
 		l.watchBalances()
 		l.publishShedding()
+		l.tickBacklog()
 		l.tickLine()
 	}
 	if l.now-l.coarse >= coarseTick {
@@ -541,12 +546,21 @@ func (l *leader) tickCoarse() {
 	l.applyTargets()
 	l.publishShedding() // now, or nodes would refuse for another tick after the operator sees that all is well
 	l.othersKnown = l.othersKnown || l.now-l.started >= l.n.cfg.seatLifetime() || l.allReported()
-	snapshot := l.gate.Snapshot()
+	l.publishBacklog()
+	snapshot := l.customersSnapshot()
 	l.n.gateSnapshot.Store(&snapshot)
 	l.reportLimit(&snapshot.Moves)
 	l.storeLimit(snapshot.Found)
 	l.storeSeats()
 	l.housekeeping()
+}
+
+// customersSnapshot returns the gate's snapshot without the backlog's offers, for which nobody waits.
+func (l *leader) customersSnapshot() gate.Snapshot {
+	s, offers := l.gate.Snapshot(), l.waitingOffers()
+	s.Queued -= offers
+	s.QueuedBy[gate.Confirm] -= offers
+	return s
 }
 
 // finishShutdown answers every call that still waits.

@@ -80,6 +80,7 @@ func (l *leader) commandCommitted(c *call) {
 	l.noteAdmission(c)
 	l.noteStep(c)
 	l.notePasskey(c)
+	l.noteAcceptance(c)
 	switch {
 	case c.remote != nil:
 		c.finish()

@@ -7,7 +7,8 @@ import (
 	"netbank/cluster/journal/command"
 )
 
-// housekeeping commits expiries and prunes old records. At most one command of each kind is in progress. If there is
+// housekeeping commits expiries, carries out a decision about unbooked payments, and prunes old records.
+// At most one command of each kind is in progress. If there is
 // more to do than fits into one, the next expiry follows at once, because customers wait for it.
 func (l *leader) housekeeping() {
 	if l.now-l.expired >= expireEvery && !l.expiring {
@@ -24,21 +25,29 @@ func (l *leader) expire() {
 	l.expired = l.now
 	var ids []journal.PaymentID
 	limit := l.n.cfg.Replica.Limits.ExpireIDs
-	stamp, mandates := l.n.clock.now(), false
-	l.n.log.View(func(m *journal.Machine) { ids, mandates = m.Expired(stamp, limit), m.MandatesDue(stamp) })
+	stamp := l.n.clock.now()
+	var mandates, unbooked bool
+	l.n.log.View(func(m *journal.Machine) {
+		ids = m.Expired(stamp, limit)
+		mandates = m.MandatesDue(stamp)
+		unbooked = m.EndsUnbooked()
+	})
 	var c *call
 	switch {
 	case len(ids) > 0:
 		c = expireCall(ids)
 	case mandates:
 		c = internalCall(&journal.Command{Body: &command.Command_ExpireMandates{ExpireMandates: &command.ExpireMandates{}}})
+	case unbooked:
+		c = internalCall(&journal.Command{Body: &command.Command_EndUnbooked{EndUnbooked: &command.EndUnbooked{}}})
 	default:
 		return
 	}
 	l.expiring = true
 	c.done = func(l *leader) {
 		l.expiring = false
-		if (len(ids) == limit || mandates && len(ids) > 0) && l.phase == ready {
+		mandatesWait := mandates && len(ids) > 0
+		if (len(ids) == limit || mandatesWait || unbooked) && l.phase == ready {
 			l.expire()
 		}
 	}

@@ -22,6 +22,7 @@ func (l *leader) answerAppliedIndex(c *call) {
 	if c.confirming {
 		c.queueWait = l.expectedWait(first)
 	}
+	c.confirming = c.confirming || l.inBacklog(c.payment)
 	l.readIndex.waiting = append(l.readIndex.waiting, c)
 }
 

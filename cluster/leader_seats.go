@@ -17,6 +17,9 @@ const (
 
 // offer asks the gate for a seat for a call.
 func (l *leader) offer(c *call) {
+	if c.booksBacklog() { // its grant had no effect, and the next tick makes a new offer
+		return
+	}
 	if c.kind == kindAuthorise {
 		if first := l.confirmations[c.payment.Request()]; first != nil && first != c {
 			l.addDuplicate(first, c)
@@ -51,7 +54,9 @@ func (l *leader) offer(c *call) {
 			c.arrival = l.arrivals
 			l.indexByCustomer(c)
 		}
-		l.noteConfirmation(c)
+		if l.letIn(c.class) {
+			l.noteConfirmation(c.cmd.GetAuthorise(), c.began)
+		}
 	}
 	l.offerToGate(c)
 }
@@ -68,7 +73,7 @@ func (l *leader) offerToGate(c *call) {
 		}
 		o.Budget = min(o.Budget, within)
 	}
-	o.LetIn = l.letIn(c.class)
+	o.LetIn = l.letIn(c.class) || c.booksBacklog()
 	l.decide(l.gate.Offer(l.now, o, l.decisions[:0]))
 }
 
@@ -133,7 +138,9 @@ func (l *leader) decide(decisions []gate.Decision) {
 			l.refuse(c, reason, retryAfter)
 			continue
 		}
-		if !c.stage.CompareAndSwap(pending, offered) { // its caller has given up
+		nothingToBook := c.booksBacklog() && !l.assignOldest(c)
+		if nothingToBook || !c.stage.CompareAndSwap(pending, offered) { // or its caller has given up
+			c.stage.CompareAndSwap(pending, withdrawn)
 			delete(l.calls, d.Ticket)
 			decisions = l.gate.Answer(l.now, d.Ticket, 0, false, decisions)
 			l.abandon(c)
@@ -143,7 +150,9 @@ func (l *leader) decide(decisions []gate.Decision) {
 		if c.remote != nil {
 			c.remote.countFromLastHeartbeat()
 		}
-		l.n.metrics.waited(c.class, l.now-c.created)
+		if !c.booksBacklog() {
+			l.n.metrics.waited(c.class, l.now-c.created)
+		}
 		if c.kind == kindSeat {
 			l.balances.admitted(c, l.now)
 			c.finish()
@@ -169,6 +178,11 @@ func (l *leader) seatUnusable(c *call) (gate.Reason, time.Duration) {
 // refuse tells a caller that nothing was done for its call, unless the payment has been granted to another call in the
 // meantime.
 func (l *leader) refuse(c *call, reason gate.Reason, retryAfter time.Duration) {
+	if c.booksBacklog() { // the payment stays in the backlog, and nobody is told
+		c.stage.Store(withdrawn)
+		l.abandon(c)
+		return
+	}
 	if c.kind == kindAuthorise && !l.stillUngranted(c) {
 		l.abandon(c)
 		return
@@ -235,6 +249,7 @@ func (l *leader) coreAnswered(e event) {
 		l.balanceAnswered(a.Elapsed) // before its seat is given to the next call
 	}
 	l.measureLatency(c, a.Word == Approved)
+	l.noteBooking(c, a)
 	if a.Word != Approved {
 		l.gate.NoteDecline(c.ticket)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // When a leader transfers the leadership to another coordinator, because its clock is wrong (rule 7) or because it
-// cannot reach the core.
+// cannot reach the core or the archive.
 const (
 	// ClockYieldAt is the clock offset that causes a leadership transfer: how far a leader's clock may differ from the
 	// journal's time before it hands over to another coordinator.
@@ -69,26 +69,29 @@ func (l *leader) transferIfNeeded() {
 // its turn, until one has a clock that is right.
 //
 // If this node has not been able to reach the core for a while, it is one that can. The others' payments do not need
-// this, but only the leader asks the core about those in doubt.
+// this, but only the leader asks the core about those in doubt. The same holds for the archive, which the backlog needs.
 func (l *leader) successor() (why string, target journal.NodeID) {
 	if !l.n.clock.known.Load() {
 		return "this machine's clock is behind the journal; set it right", l.nextCoordinator()
 	}
 	if off := l.n.clock.off(); off.Abs() > ClockYieldAt {
-		return fmt.Sprintf("this machine's clock is %v off; set it right", off), l.bestClock(false)
+		return fmt.Sprintf("this machine's clock is %v off; set it right", off), l.bestClock(func(*followerSession) bool { return true })
 	}
 	if l.breaker.open && l.now-l.breaker.since >= coreTransferAfter {
-		return "this node cannot reach the core", l.bestClock(true)
+		return "this node cannot reach the core", l.bestClock(func(fs *followerSession) bool { return !fs.breaker.open })
+	}
+	if l.lacksArchive() {
+		return "this node cannot use the archive", l.bestClock(func(fs *followerSession) bool { return fs.health.GetSeesArchive() && !fs.breaker.open })
 	}
 	return "", 0
 }
 
-// bestClock returns the coordinator whose clock is nearest to the journal's time, or 0 if none is near enough. If core is
-// set, only those that can reach the core count.
-func (l *leader) bestClock(core bool) (best journal.NodeID) {
+// bestClock returns the coordinator whose clock is nearest to the journal's time, or 0 if none is near enough. Only the
+// eligible ones count.
+func (l *leader) bestClock(eligible func(*followerSession) bool) (best journal.NodeID) {
 	nearest := ClockHeirMax + 1
 	for _, fs := range l.sessions {
-		if fs.link == nil || fs.peer.Role != stream.Coordinator || fs.clockOff == nil || core && fs.breaker.open {
+		if fs.link == nil || fs.peer.Role != stream.Coordinator || fs.clockOff == nil || !eligible(fs) {
 			continue
 		}
 		if off := fs.clockOff.Abs(); off < nearest && !fs.health.GetUnfit() {

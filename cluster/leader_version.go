@@ -16,7 +16,7 @@ import (
 // from it, it is waited for only for a while, because an absence must not switch off what the newer versions are for.
 // What this node has applied, the others must be able to apply, too.
 //
-// Workers apply nothing, and count only for VersionMandates and VersionProvider (see refusesWorker), VersionRush and VersionLanes.
+// Workers apply nothing, and count only for VersionRush, VersionLanes, and the versions that unknownToWorker names.
 // An old one counts until its session is dropped, and a new leader waits a while for the workers that it has not heard from. Otherwise
 // a change of the leader or a broken stream would lock the old workers out in the middle of an upgrade.
 func (l *leader) negotiateVersion() {
@@ -39,6 +39,8 @@ func (l *leader) negotiateVersion() {
 			understands(fs.peer.Node, journal.VersionLanes-1)
 		} else if fs.peer.Journal < journal.VersionProvider { // the provider's first customer would lock it out
 			understands(fs.peer.Node, journal.VersionProvider-1)
+		} else if fs.peer.Journal < journal.VersionBacklog { // it would offer to pay an accepted payment again
+			understands(fs.peer.Node, journal.VersionBacklog-1)
 		}
 	}
 	early := l.now-l.started < l.n.cfg.sessionTTL()
@@ -70,9 +72,12 @@ func (l *leader) negotiateVersion() {
 func (n *Node) Upgraded(version uint32) bool { return n.commonVersion.Load() >= version }
 
 // versionInUse returns the newest version of a batch that this node's copy of the journal has seen the effects of.
-func (n *Node) versionInUse() (version uint32) {
+func (n *Node) versionInUse() uint32 { return max(n.versionStored(), uint32(n.appliedVersion.Load())) }
+
+// versionStored is journal.Machine.Needs.
+func (n *Node) versionStored() (version uint32) {
 	n.log.View(func(m *journal.Machine) { version = m.Needs() })
-	return max(version, uint32(n.appliedVersion.Load()))
+	return version
 }
 
 // workers returns the members that are workers.

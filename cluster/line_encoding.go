@@ -42,7 +42,7 @@ func encodeLine(l *Line) *wire.Line {
 		Turns: encodeTurns(&l.Pace.Turns), Passkeys: l.Passkeys, Fair: l.Fair, WaitMaxMs: uint32(l.WaitMax.Milliseconds()),
 		Closed: l.Closed, WatermarkMs: int64(l.Watermark), Waiting: uint32(min(l.Waiting, math.MaxInt32)),
 		PerSecond: l.Pace.PerSecond, Guessed: l.Pace.Guessed, SlowForMs: l.Pace.SlowFor.Milliseconds(), Then: l.Pace.Then,
-		Passwords: l.Passwords, ProviderFull: l.ProviderFull,
+		Passwords: l.Passwords, ProviderFull: l.ProviderFull, BookLaterMs: l.BookLater.Milliseconds(), Accepts: l.Accepts,
 	}
 }
 
@@ -52,7 +52,8 @@ func decodeLine(w *wire.Line, last *waiting.Lanes) (l Line, err error) {
 		Closed: w.GetClosed(), Watermark: journal.Millis(w.GetWatermarkMs()), Waiting: int(w.GetWaiting()), Passkeys: w.GetPasskeys(),
 		Pace: pacing.Pace{PerSecond: w.GetPerSecond(), Guessed: w.GetGuessed(), SlowFor: time.Duration(w.GetSlowForMs()) * time.Millisecond, Then: w.GetThen()},
 		Fair: w.GetFair(), WaitMax: time.Duration(w.GetWaitMaxMs()) * time.Millisecond,
-		Passwords: w.GetPasswords(), ProviderFull: w.GetProviderFull(),
+		Passwords: w.GetPasswords(), ProviderFull: w.GetProviderFull(), Accepts: w.GetAccepts(),
+		BookLater: time.Duration(min(max(w.GetBookLaterMs(), 0), BookLaterMax.Milliseconds())) * time.Millisecond,
 	}
 	valid := func(x float64) bool { return x >= 0 && x <= signInsMax }
 	slow := w.GetSlowForMs()

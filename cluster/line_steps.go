@@ -202,7 +202,9 @@ func (l *leader) passRoom(waiting int) {
 	if !allReportBacklog { // a node of an earlier version refuses passwords instead
 		signIns = passwords.perSecond()
 	}
-	lc.room.Pass(l.now, l.gate.Load(), waiting, signIns)
+	load := l.gate.Load()
+	load.FlowQueue += weightDebit * float64(l.backlog.ready) // so the room calls fewer, and the backlog stays short
+	lc.room.Pass(l.now, load, waiting, signIns)
 }
 
 // noteStep records at which node a customer has signed in or asked for a code, and how long a trip to the identity provider took.

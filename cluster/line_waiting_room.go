@@ -22,6 +22,9 @@ type Line struct {
 
 	Passwords    bool // The line waits for the identity provider, and there is room for customers who have a password.
 	ProviderFull bool // As many have been sent to the identity provider as its pace allows, whether the line is closed or not.
+
+	BookLater time.Duration // How far away a payment's bookBy may be; 0 means that it is ignored.
+	Accepts   bool          // Confirmations may join the backlog now.
 }
 
 // Outlook returns what customers can expect in a lane. The zero lane is that of visitors without a payment.

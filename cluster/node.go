@@ -60,6 +60,8 @@ type Node struct {
 	followers      atomic.Pointer[[]Follower]       // the nodes that follow this leader
 	leaderReport   atomic.Pointer[[]byte]           // the status report of this node's leader
 	lineState      atomic.Pointer[Line]
+	backlog        atomic.Pointer[BacklogStatus] // set before this node leads
+	archiveWorks   atomic.Bool
 	capacity       atomic.Pointer[capacity.Report]
 	roomSnapshot   atomic.Pointer[gate.RoomSnapshot]
 	flows          atomic.Uint64 // flows let in without a place in the line
@@ -242,7 +244,7 @@ func (n *Node) goBarrier(term uint64) {
 	n.start(func() {
 		for {
 			got, err := n.log.Barrier(time.Second)
-			if err == nil && got == term {
+			if err == nil && got == term && n.guardBacklog(term) {
 				vote := n.voteAfterColdStart()
 				if n.cfg.BeforeLeading != nil {
 					n.cfg.BeforeLeading(n)

@@ -41,6 +41,7 @@ type Status struct {
 	// Waiting is the number of callers that wait for the leader.
 	Waiting int
 	Line    LineStatus
+	Backlog BacklogStatus
 	Upgrade UpgradeStatus
 	Health  HealthStatus // zero at a worker
 }
@@ -84,6 +85,7 @@ func (n *Node) Status() Status {
 	s.Line = LineStatus{On: n.cfg.Line, Line: n.Line()}
 	err := n.View(func(m *journal.Machine) { s.Counts, s.Stamp = m.Counts(), m.Now() })
 	s.Counts.Restored = n.restored()
+	s.Backlog = n.Backlog()
 	switch {
 	case errors.Is(err, ErrWorker):
 		s.Role, s.Reads = "worker", n.reader.status()

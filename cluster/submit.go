@@ -21,6 +21,9 @@ func (n *Node) Submit(cmd *journal.Command, deadline time.Time) (journal.Result,
 	if journal.GrantOf(cmd) != nil {
 		return journal.Result{}, errors.New("cluster: Submit does not accept Authorise or Express, because only the gate may grant payments; use Confirm or Express")
 	}
+	if cmd.GetCheckBacklog() != nil {
+		return journal.Result{}, errors.New("cluster: Submit does not accept CheckBacklog, because only the leader knows the archive; use CheckArchive")
+	}
 	n.setExecutor(cmd)
 	if len(cmd.Id) == 0 {
 		cmd.Id = newCommandID()

@@ -89,7 +89,7 @@ func (n *Node) refusesWorker(peer stream.Identity) error {
 
 // unknownToWorker names what the journal has and a worker cannot serve, or returns "". One that does not know mandates would
 // answer a repeated debit with 404, and show a request for consent as a payment. One that does not know the identity provider
-// could sign in none of its customers.
+// could sign in none of its customers. One that does not know the backlog would offer to pay an accepted payment again.
 func (n *Node) unknownToWorker(peer stream.Identity) string {
 	switch {
 	case peer.Role != stream.Worker:
@@ -98,6 +98,8 @@ func (n *Node) unknownToWorker(peer stream.Identity) string {
 		return "mandates"
 	case peer.Journal < journal.VersionProvider && n.hasProviderCustomers():
 		return "customers of an identity provider"
+	case peer.Journal < journal.VersionBacklog && n.versionStored() >= journal.VersionBacklog:
+		return "payments that can be booked later"
 	}
 	return ""
 }

@@ -20,7 +20,7 @@ type Archive interface {
 
 func paymentOf(q *journal.Payment) Payment {
 	out := Payment{
-		ID: q.ID.String(), Partner: uint32(q.Partner), State: q.State.String(), Status: q.State.Shown(q.Reason).Code(), Reason: q.Reason.String(),
+		ID: q.ID.String(), Partner: uint32(q.Partner), State: q.State.String(), Status: q.State.CodeWith(q.Reason), Reason: q.Reason.String(),
 		Version: q.Version, Minor: q.Amount.Minor, Currency: q.Amount.Currency, Created: int64(q.Created),
 		Granted: int64(q.Granted), Changed: int64(q.Changed), RRN: q.Wire.RRN, STAN: q.Wire.STAN, ResponseCode: q.ResponseCode,
 		Kind: q.Kind.String(), RefundedMinor: q.Refunded, Receipt: q.Receipt, HostReference: q.HostReference,

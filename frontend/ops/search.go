@@ -36,7 +36,7 @@ type Searcher interface {
 func matchOf(q *journal.Payment) Match {
 	return Match{
 		ID: q.ID.String(), Kind: q.Kind.String(), Partner: uint32(q.Partner), Payee: q.CreditorName, Amount: api.AmountText(q.Amount.Minor, q.Amount.Currency),
-		State: q.State.String(), Status: q.State.Shown(q.Reason).Code(), Order: q.EndToEndID, RRN: q.Wire.RRN, Created: timeOf(q.Created),
+		State: q.State.String(), Status: q.State.CodeWith(q.Reason), Order: q.EndToEndID, RRN: q.Wire.RRN, Created: timeOf(q.Created),
 	}
 }
 

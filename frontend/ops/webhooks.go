@@ -28,7 +28,7 @@ func subjectOfNotice(n *journal.Notice) (kind, status string) {
 	if n.Mandate != 0 {
 		return "mandate", n.Mandate.Code()
 	}
-	return "payment", n.State.Shown(n.Reason).Code()
+	return "payment", n.State.CodeWith(n.Reason)
 }
 
 func noticeID(text string) (journal.PaymentID, error) {

@@ -113,6 +113,30 @@ func (a *Archive) CheckLeader(ctx context.Context, l Leader, t Takeover) error {
 	return a.takeOver(ctx, l, t, records)
 }
 
+// ProvenReach returns the Reach of the newest head if the leader's log has that head's entry, and otherwise 0. Unlike CheckLeader,
+// it takes an archive without a head for no proof.
+func (a *Archive) ProvenReach(ctx context.Context, l Leader) (journal.Millis, error) {
+	if a.Unmounted(ctx) {
+		return 0, fmt.Errorf("%s is not mounted", a)
+	}
+	h, err := a.getHead(ctx, generationAt(l.LogPosition()))
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrDamaged) {
+		return 0, nil
+	} else if err != nil {
+		return 0, err
+	}
+	entries, err := l.Committed(h.Index-1, 1)
+	switch {
+	case errors.Is(err, replica.ErrCompacted):
+		return 0, nil
+	case err != nil:
+		return 0, err
+	case len(entries) == 0 || sumOf(entries[0]) != h.Sum:
+		return 0, nil
+	}
+	return h.Reach, nil
+}
+
 func withProofWait(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, bounded := ctx.Deadline(); bounded {
 		return context.WithTimeout(context.WithoutCancel(ctx), proofWait)

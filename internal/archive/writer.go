@@ -62,7 +62,9 @@ type Config struct {
 	SealedUnder func(context.Context) ([]string, error)
 	// CheckTakenOver is Archive.CheckTakenOver for the node.
 	CheckTakenOver func(context.Context) error
-	Logger         *slog.Logger
+	// KeepsHead reports whether the archive's head must stay as it is, because the node has yet to read it. It may be nil.
+	KeepsHead func() bool
+	Logger    *slog.Logger
 }
 
 // Status is what a coordinator knows of the archive.
@@ -405,6 +407,9 @@ func (t *term) skip() {
 
 // flush writes the entries that the archive lacks.
 func (t *term) flush(ctx context.Context) error {
+	if t.KeepsHead != nil && t.KeepsHead() {
+		return nil
+	}
 	now, applied := t.Node.Now(), t.Node.LogPosition().Applied
 	for {
 		entries, err := t.Node.Committed(t.head.Index, PartBytesMax)

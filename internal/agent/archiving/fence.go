@@ -15,6 +15,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/atomicfile"
+	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/internal/agent/config"
 	"netbank/internal/agent/ticks"
@@ -188,7 +189,9 @@ func (f *Fence) Run(ctx context.Context, node *cluster.Node) {
 		}
 		var err error
 		if node.Leading() {
-			err = f.archive.CheckLeader(ctx, node, f.takeover)
+			if err = f.archive.CheckLeader(ctx, node, f.takeover); err == nil {
+				node.CheckArchive(func() (journal.Millis, error) { return f.archive.ProvenReach(ctx, node) })
+			}
 		} else {
 			err = f.archive.CheckGeneration(ctx, name)
 		}

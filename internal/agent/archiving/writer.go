@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,6 +15,7 @@ import (
 	"netbank/cluster/kek"
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
+	"netbank/internal/agent/ticks"
 	"netbank/internal/archive"
 	"netbank/internal/feed"
 	"netbank/internal/health"
@@ -25,6 +27,7 @@ const lagMax = 5 * time.Second
 // Writer copies the journal to the archive while its node leads. A nil Writer has no archive, and reports nothing.
 type Writer struct {
 	archive *archive.Writer
+	node    *cluster.Node
 	place   string
 	key     *kek.Key
 }
@@ -37,7 +40,7 @@ func OpenWriter(fence *Fence, own *cluster.Node, events *feed.Feed, key *kek.Key
 		return nil, nil
 	}
 	c := fence.config
-	w := &Writer{place: fence.archive.String(), key: key}
+	w := &Writer{node: own, place: fence.archive.String(), key: key}
 	var node archive.Node = own
 	if c.Lab.Archived != nil {
 		node = c.Lab.Archived(node)
@@ -47,6 +50,7 @@ func OpenWriter(fence *Fence, own *cluster.Node, events *feed.Feed, key *kek.Key
 		SnapshotEvery: c.ArchiveSnapshotEvery, SnapshotChange: c.ArchiveSnapshotChange, Keep: c.ArchiveKeep, KeepEvents: c.ArchiveEventsKeep,
 		SealedUnder: sealedUnder, Logger: fence.logger,
 		CheckTakenOver: func(ctx context.Context) error { return fence.archive.CheckTakenOver(ctx, own) },
+		KeepsHead:      func() bool { return own.Backlog().Guard.Restarted },
 	})
 	lag := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "netbank_archive_lag_seconds", Help: "How much a restore from the archive would lack now. 0 unless this node leads.",
@@ -62,8 +66,16 @@ func OpenWriter(fence *Fence, own *cluster.Node, events *feed.Feed, key *kek.Key
 	return w, errors.Join(registry.Register(lag), registry.Register(failing))
 }
 
-// Run writes until ctx is done.
-func (w *Writer) Run(ctx context.Context) { w.archive.Run(ctx) }
+// Run writes until ctx is done, and tells the node whether that works.
+func (w *Writer) Run(ctx context.Context) {
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	writing.Go(func() { w.archive.Run(ctx) })
+	for range ticks.NowAndEvery(ctx, FenceEvery) {
+		s := w.archive.Status()
+		w.node.SetArchiveWorks(s.Err == nil && !s.Reaches.IsZero())
+	}
+}
 
 // Status is ops.Config.ArchiveStatus.
 func (w *Writer) Status() *ops.ArchiveStatus {

@@ -55,6 +55,7 @@ type Config struct {
 	PrefixCookies bool          `help:"Over HTTPS, give every cookie the prefix __Host- or __Secure-, also the pass of the waiting room. Turn it on once no node runs 0.4.0 or older." group:"Customer pages:"`
 	ConfirmFreeze bool          `help:"After a freeze through the identity provider, ask the customer to confirm it. Otherwise a form that was left open there freezes whoever signs in with it. Turn it on once no node runs 0.6.0." group:"Customer pages:"`
 	ConfirmWait   time.Duration `help:"How long a confirmed payment may wait in the queue for the core, 5s to 2m; 0 turns the queue off. A node that is being stopped serves its queue first. No effect with --no-line." default:"60s" group:"Customer pages:"`
+	BookLater     time.Duration `help:"Let partners allow a later booking with bookBy, by at most this long: 6m to 24h; 0 turns it off. It needs --archive and the waiting room. The same on every coordinator." default:"0" group:"Customer pages:"`
 	SessionCache  int           `help:"For how many signed-in customers the node caches what their pages show, at about 2 kB each. 0 turns the cache off." default:"100000" group:"Customer pages:"`
 	BreachedFile  string        `help:"File with leaked passwords, created by 'netbank breached build'. Customers cannot choose them. A few thousand common passwords are refused without this file." type:"path" group:"Customer pages:"`
 	BreachedRange string        `help:"Online service to ask for more leaked passwords, with the interface of Have I Been Pwned's range search, such as https://api.pwnedpasswords.com/range. It sees only the first five digits of a password's hash. Default: none." group:"Customer pages:" placeholder:"URL"`
@@ -138,6 +139,17 @@ func FlagError(flag string, err error) error {
 // HasLine reports whether new customers wait in the waiting room.
 func (c *Config) HasLine() bool { return !c.NoLine && !c.Lab.AdmissionOff }
 
+// bookLaterMin leaves a customer a minute to confirm.
+const bookLaterMin = cluster.AcceptMargin + time.Minute
+
+// BookLaterInForce returns --book-later, or 0 without the archive or the waiting room, which a backlog needs.
+func (c *Config) BookLaterInForce() time.Duration {
+	if c.Archive == "" || !c.HasLine() {
+		return 0
+	}
+	return c.BookLater
+}
+
 // HiddenCustomers is the warning for HidesCustomers.
 const HiddenCustomers = "all customers seem to have the address of the balancer at which their TLS ends, so wrong sign-ins are not counted by address; let it send X-Forwarded-For or the PROXY protocol, and name it in --proxy-from"
 
@@ -170,6 +182,9 @@ func (c *Config) Mistakes() []error {
 	}
 	if c.ReferenceRange < 0 || c.ReferenceRange >= journal.ReferenceRanges {
 		refuse("--reference-range is %d; it must be 0 to %d", c.ReferenceRange, journal.ReferenceRanges-1)
+	}
+	if c.BookLater != 0 && (c.BookLater < bookLaterMin || c.BookLater > cluster.BookLaterMax) {
+		refuse("--book-later is %v; it must be 6m to 24h, or 0 to turn it off", c.BookLater)
 	}
 	if c.SessionCache < 0 || c.SessionCache > cluster.CacheEntriesMax {
 		refuse("--session-cache is %d; it must be 0 (no cache) to %d", c.SessionCache, cluster.CacheEntriesMax)

@@ -40,6 +40,7 @@ func (c *Config) SettingChecksums() map[string]uint32 {
 		all["--join-by-key"] = crc32.ChecksumIEEE(fmt.Append(nil, c.JoinByKey))
 		all["--hold-payments"] = crc32.ChecksumIEEE(fmt.Append(nil, c.HoldPayments))
 		all["--fair-line"] = crc32.ChecksumIEEE(fmt.Append(nil, c.FairLine))
+		all["--book-later"] = crc32.ChecksumIEEE(fmt.Append(nil, c.BookLater))
 		all["--reference-range"] = uint32(c.ReferenceRange)
 		all["--archive-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveKeep))
 		all["--archive-events-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveEventsKeep))

@@ -28,9 +28,10 @@ type Explained struct {
 	InquiryCode  string              `json:"inquiryCode,omitempty"`
 	ReversalCode string              `json:"reversalCode,omitempty"`
 	Created      time.Time           `json:"created,omitzero"`
-	Granted      time.Time           `json:"granted,omitzero"` // when the customer confirmed it
+	Granted      time.Time           `json:"granted,omitzero"`  // when it was let into the core
+	Accepted     time.Time           `json:"accepted,omitzero"` // when its confirmation was accepted for a later booking
 	Changed      time.Time           `json:"changed,omitzero"`
-	Expires      time.Time           `json:"expires,omitzero"` // of a payment that nobody has confirmed
+	Expires      time.Time           `json:"expires,omitzero"` // of a payment that is not granted
 	Tell         map[string][]string `json:"tell,omitempty"`   // by language: what the customer is to be told of the payment as it stands now
 	Stale        bool                `json:"stale,omitempty"`  // as last seen: no leader confirms it
 	// Matches are the numbers of the payments and mandates that a page's reference leads to. A Case has them only if there are
