@@ -83,6 +83,7 @@ const (
 	ToldRefused    Told = "refused"    // this try was not charged; the customer can try again
 	ToldInDoubt    Told = "in-doubt"   // the bank does not know yet whether it was charged
 	ToldProcessing Told = "processing" // still being processed
+	ToldAccepted   Told = "accepted"   // confirmed, not paid yet; only for an Order with BookBy
 	ToldOther      Told = "other"      // the page says nothing about the payment
 )
 
@@ -503,6 +504,9 @@ func (c *Customer) told(p *Page) Told {
 		case "rejected", "cancelled", "expired":
 			return Told(failure)
 		case "pending":
+			if p.accepted() {
+				return ToldAccepted
+			}
 			return ToldInDoubt
 		case "not-completed":
 			return ToldRefused

@@ -63,7 +63,13 @@ func (p *Page) awaitsProvider() bool {
 // confirmation is in the queue. Otherwise it was lost.
 func (p *Page) undecided() bool {
 	cancels := func(f Form) bool { return strings.HasSuffix(pathOf(f.Action), "/cancel") }
-	return strings.HasSuffix(pathOf(p.URL), "/result") && slices.ContainsFunc(p.Forms, cancels)
+	return strings.HasSuffix(pathOf(p.URL), "/result") && slices.ContainsFunc(p.Forms, cancels) && !p.accepted()
+}
+
+// accepted reports whether the page says that the payment waits in the backlog.
+func (p *Page) accepted() bool {
+	step, _, _ := strings.Cut(p.Name, ";")
+	return step == "accepted"
 }
 
 // Form is one form of a page.

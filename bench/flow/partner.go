@@ -113,6 +113,7 @@ type Order struct {
 	DebtorAccount   string    // may be empty
 	ExpiresAt       time.Time // zero: the bank's default
 	State           string    // returned to the partner in the query of the redirect; may be empty
+	BookBy          time.Time // until when the bank may book it after its customer has confirmed; zero: only at once
 }
 
 type amountJSON struct {
@@ -134,6 +135,7 @@ type orderJSON struct {
 	DebtorAccount   *accountJSON `json:"debtorAccount,omitempty"`
 	Remittance      string       `json:"remittanceInformationUnstructured,omitempty"`
 	ExpiresAt       string       `json:"expiresAt,omitempty"`
+	BookBy          string       `json:"bookBy,omitempty"`
 }
 
 func (o *Order) body() ([]byte, error) {
@@ -143,12 +145,15 @@ func (o *Order) body() ([]byte, error) {
 	if !o.ExpiresAt.IsZero() {
 		j.ExpiresAt = o.ExpiresAt.UTC().Format(time.RFC3339)
 	}
+	if !o.BookBy.IsZero() {
+		j.BookBy = o.BookBy.UTC().Format(time.RFC3339)
+	}
 	return json.Marshal(&j)
 }
 
 // Status is the state of a payment, as the bank reported it.
 type Status struct {
-	Status  string `json:"transactionStatus"` // RCVD ACSP ACSC RJCT CANC PDNG
+	Status  string `json:"transactionStatus"` // RCVD ACCP ACSP ACSC RJCT CANC PDNG
 	Reason  string `json:"reason"`
 	Version uint32 `json:"version"` // grows with each change of the payment
 	Stale   bool   `json:"-"`       // the bank could only return the last known state; not set by Partner.Get and Partner.Create
@@ -287,6 +292,7 @@ type Payment struct {
 	CreditorName string     `json:"creditorName"`
 	CreatedAt    time.Time  `json:"createdAt"`
 	ExpiresAt    time.Time  `json:"expiresAt"`
+	BookBy       time.Time  `json:"bookBy"` // zero if it cannot be booked later
 	ChangedAt    time.Time  `json:"changedAt"`
 	MandateID    string     `json:"mandateId"`         // of a debit
 	OriginalID   string     `json:"originalPaymentId"` // of a refund

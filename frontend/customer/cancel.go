@@ -36,6 +36,8 @@ func (c *Pages) cancel(q *request) {
 	case err == nil: // cancelled; if not, the result says what came first
 		q.update(result.Payment, true, nil)
 		c.redirectToStep(q, "result", "")
+	case q.payment.InBacklog(): // a refusal's page would speak of trying to pay again
+		c.redirectToStep(q, "result", "cancel-unknown")
 	case cluster.NothingDone(err):
 		c.refuse(q, refusalOf(err), "")
 	default:

@@ -97,7 +97,10 @@ func (c *Pages) authorise(q *request, a *challenge, proof *journal.Proof, starte
 		Proof: *proof, TOTPMax: totpMax, KnownDevice: q.session.KnownDevice, Tier: q.session.Tier, Partner: q.payment.Partner,
 		Budget: ConfirmBudget - time.Since(started), Within: c.within(), Began: c.admittedAt(q),
 	}
-	end, ended := c.confirmOrQueue(q, x, started)
+	end, ended := c.accept(q, x)
+	if !ended {
+		end, ended = c.confirmOrQueue(q, x, started)
+	}
 	switch {
 	case !ended:
 		c.redirectToQueue(q, proof)
@@ -120,10 +123,14 @@ type confirmationEnd struct {
 	unknown bool             // it may have taken effect, or still may
 }
 
-// runConfirmation confirms a payment, and takes back the attempt at the factor if that was in vain. It may outlive the
-// request with this reference.
+// runConfirmation confirms a payment. It may outlive the request with this reference.
 func (c *Pages) runConfirmation(x cluster.Confirmation, s *session.Session, reference string) confirmationEnd {
 	confirmed, err := c.Bank.Confirm(x)
+	return c.endConfirmation(&x, confirmed, err, s, reference)
+}
+
+// endConfirmation reads the bank's answer to a confirmation, and takes back the attempt at the factor if that was in vain.
+func (c *Pages) endConfirmation(x *cluster.Confirmation, confirmed cluster.Confirmed, err error, s *session.Session, reference string) confirmationEnd {
 	end := confirmationEnd{Confirmed: confirmed, refusal: confirmed.Refusal}
 	switch {
 	case cluster.NothingDone(err):
@@ -205,7 +212,7 @@ func (c *Pages) forgive(s *session.Session, id journal.PaymentID, factor command
 // another node. Then only the outcome counts, and this node learns it by catching up with the leader.
 func (c *Pages) answerFactorRefused(q *request, a *challenge, err error) {
 	heard := errors.Is(err, session.ErrMalformed) || c.Bank.CatchUp(cluster.CatchUpMax)
-	if p, ok, err := c.Bank.Payment(q.payment.ID); ok && p.State != journal.StateReceived {
+	if p, ok, err := c.Bank.Payment(q.payment.ID); ok && !p.AwaitsConfirmation() {
 		q.update(p, ok, err)
 		c.redirectToStep(q, "result", "")
 		return
@@ -259,8 +266,8 @@ func (c *Pages) answerConfirmation(q *request, a *challenge, confirmed *cluster.
 		c.showLockedOut(q)
 	case journal.StaleTerm:
 		c.refuse(q, noLeader(), a.token)
-	default: // usually the payment has moved on: it has expired, was cancelled or belongs to another customer
-		if p, ok, _ := c.Bank.Payment(q.payment.ID); ok && p.State == journal.StateReceived && c.Bank.Now() < p.Expires {
+	default: // usually the payment has moved on: it has expired, was cancelled or accepted, or belongs to another customer
+		if p, ok, _ := c.Bank.Payment(q.payment.ID); ok && p.AwaitsConfirmation() && c.Bank.Now() < p.Expires && q.payment.Acceptance.At == 0 {
 			c.Logger.Error("customer: the journal did not authorise", "verdict", confirmed.Verdict.String(), "payment", p.ID.String(), "reference", edge.Reference(q.RequestCtx))
 			c.refuse(q, noLeader(), a.token)
 			return

@@ -163,7 +163,7 @@ func (c *Pages) checkLimits(q *request, have *session.Factors) bool {
 	if c.paying.any(q.payment.ID) || !c.Bank.Unconfirmed(q.payment.ID, q.session.Customer) {
 		outcome, q.unsure = "unavailable-unsure", true
 	}
-	if q.update(c.Bank.Payment(q.payment.ID)); q.payment.State != journal.StateReceived {
+	if q.update(c.Bank.Payment(q.payment.ID)); !q.payment.AwaitsConfirmation() {
 		c.redirectToStep(q, "result", "")
 		return false
 	}

@@ -3,12 +3,11 @@ package customer
 import (
 	"time"
 
-	"netbank/cluster/journal"
 	"netbank/frontend/web"
 )
 
 // hasDeadline reports whether the page belongs to a link whose payment can still expire.
-func (q *request) hasDeadline() bool { return q.link != "" && q.payment.State == journal.StateReceived }
+func (q *request) hasDeadline() bool { return q.link != "" && q.payment.AwaitsConfirmation() }
 
 // deadline says when the payment expires, or is nil. The time left needs neither the bank's time zone nor the customer's
 // clock, and is rounded down. The time of day stays true on a page whose script does not count down.

@@ -18,7 +18,7 @@
 // the pages.
 //
 // A payment passes through entry.go (the link and sign-in), waiting_room.go if customers have to queue, confirm_page.go,
-// second_factor.go, confirm_pay.go (which calls Bank.Confirm), queue.go if it has to wait for a seat, and result.go.
+// second_factor.go, confirm_pay.go (which calls Bank.Confirm), queue.go if it has to wait for a seat, or accepted.go if it waits in the backlog, and result.go.
 //
 // A mandate's link takes the same way in other words (web.Site.ForMandates), and ends in mandate_consent.go instead of
 // at the core. mandates.go lists and revokes mandates, and notifier.go reports them and their debits by message.

@@ -10,7 +10,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"netbank/cluster/gate"
-	"netbank/cluster/journal"
 	"netbank/frontend/edge"
 	"netbank/frontend/web"
 	"netbank/session"
@@ -108,16 +107,16 @@ func lostSession(err error) string {
 
 // requireOpenPayment reports whether the payment can still be confirmed. If not, it leads to the result, or says why.
 func (c *Pages) requireOpenPayment(q *request) bool {
-	if q.payment.State == journal.StateReceived && c.Bank.Now() >= q.payment.Expires {
+	if q.payment.AwaitsConfirmation() && c.Bank.Now() >= q.payment.Expires {
 		// An expired payment is shown as expired only once the journal says so. The leader gets a moment to commit
 		// that.
 		c.awaitUpdate(q, q.payment.Version)
-		if q.payment.State == journal.StateReceived {
+		if q.payment.AwaitsConfirmation() {
 			c.refuse(q, noLeader(), "")
 			return false
 		}
 	}
-	if q.payment.State != journal.StateReceived {
+	if !q.payment.AwaitsConfirmation() {
 		c.redirectToStep(q, "result", "")
 		return false
 	}

@@ -70,9 +70,10 @@ type Explanation struct {
 	// The core's own last codes, if there is more to say than ResponseCode; see journal.Answers.
 	DebitCode, InquiryCode, ReversalCode string
 	Created                              time.Time
-	Granted                              time.Time // when the customer confirmed the payment; zero if nobody has
+	Granted                              time.Time // when it was let into the core; zero if it was not
+	Accepted                             time.Time // when its confirmation was accepted for a later booking; zero if it was not
 	Changed                              time.Time
-	Expires                              time.Time           // of a payment that nobody has confirmed
+	Expires                              time.Time           // of a payment that is not granted
 	Tell                                 map[string][]string // what to tell the customer about the payment as it is now, by language
 	Stale                                bool                // Tell may be out of date: no leader confirms the state
 	// Matches are the numbers of the payments and mandates that a page's reference leads to. If there are several, none is explained.
@@ -157,14 +158,17 @@ func (c *Pages) explain(e *Explanation, id journal.PaymentID) (bool, error) {
 		return false, err
 	}
 	e.Payment, e.Partner, e.Payee, e.Amount, e.Stale = id.String(), uint32(p.Partner), p.CreditorName, show(web.English, p.Amount), err != nil
-	e.State, e.Status, e.ResponseCode, e.Code = p.State.String(), p.State.Shown(p.Reason).Code(), p.ResponseCode, p.Reason.String()
+	e.State, e.Status, e.ResponseCode, e.Code = p.State.String(), p.State.CodeWith(p.Reason), p.ResponseCode, p.Reason.String()
 	e.DebitCode, e.InquiryCode, e.ReversalCode = p.Answers.Debit, p.Answers.Inquiry, p.Answers.Reversal
 	e.Created, e.Granted, e.Changed = moment(p.Created), moment(p.Granted), moment(p.Changed)
+	e.Accepted = moment(p.Acceptance.At)
 	if e.Code == "" {
 		e.Code = e.State
 	}
 	if p.State == journal.StateReceived {
 		e.Expires = moment(p.Expires)
+	}
+	if p.AwaitsConfirmation() {
 		e.Tell = c.translations(p.Kind, "why-received", "why-received-text")
 		if c.Bank.LockedOut(p.Partner) {
 			e.Tell = c.translations(p.Kind, "merchant-out", "merchant-out-text")
@@ -177,7 +181,7 @@ func (c *Pages) explain(e *Explanation, id journal.PaymentID) (bool, error) {
 	if v.marked() {
 		e.Code = v.page
 	}
-	e.Uncertain = v.short == "state-unknown" || v.marked()
+	e.Uncertain = v.short == "state-unknown" || v.marked() || p.InBacklog()
 	if v.text == "" {
 		v.text = v.page + "-text"
 	}

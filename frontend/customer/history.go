@@ -14,7 +14,7 @@ import (
 )
 
 // verdict is what pages say about the state of a payment. The result page and the list of payments use the same words.
-// A received payment has one only while its confirmation is queued.
+// A received payment has one only while its confirmation is queued or accepted.
 type verdict struct {
 	tone  string // good, bad, wait or info
 	page  string // the sentences are page-title and page-text
@@ -40,12 +40,18 @@ func verdictOf(p *journal.Payment) verdict {
 			if p.Kind == journal.KindMandate { // it has certainly ended
 				v.page = "cancelled"
 			}
+			if p.Acceptance.At != 0 { // a restart can leave it in doubt too
+				v.text = "restored-accepted"
+			}
 			return v
 		}
 		return verdict{tone: "info", page: "cancelled", short: "state-not-charged"}
 	case journal.StateExpired:
 		return verdict{tone: "bad", page: "expired", short: "state-not-charged"}
 	case journal.StateReceived:
+		if p.InBacklog() {
+			return verdict{tone: "wait", page: "accepted", short: "state-accepted"}
+		}
 		return verdict{tone: "wait", page: "queued", short: "state-queued"}
 	case journal.StateAuthorised:
 		return verdict{tone: "wait", page: "processing", short: "state-unknown"}
@@ -85,7 +91,7 @@ func (c *Pages) payments(q *request) {
 		row := web.Payment{
 			Href: "/payments/" + p.ID.String(), CreditorName: p.CreditorName, Partner: c.requestedBy(p.Partner, p.CreditorName), Amount: show(q.locale, p.Amount),
 			OrderText: orderText(p), Number: referenceOf(p.ID, v.page, v.text),
-			When: c.clock(q, cmp.Or(p.Granted, p.Created)), Tone: v.tone, State: c.siteFor(p.Kind).Text(q.locale, v.short),
+			When: c.clock(q, cmp.Or(p.Granted, p.Acceptance.At, p.Created)), Tone: v.tone, State: c.siteFor(p.Kind).Text(q.locale, v.short),
 		}
 		switch p.Kind {
 		case journal.KindDebit:
@@ -140,18 +146,18 @@ func (c *Pages) payment(q *request) {
 	p, ok, err := c.Bank.Payment(id)
 	var queued []journal.Payment
 	var unseen error
-	if ok && p.State == journal.StateReceived {
+	if ok && p.AwaitsConfirmation() {
 		queued, unseen = c.queuedOf(q)
 		p, ok, err = c.Bank.Payment(id) // its turn may have come
 	}
-	waits := p.State == journal.StateReceived && hasPayment(queued, id)
+	waits := p.AwaitsConfirmation() && hasPayment(queued, id)
 	switch {
 	case !ok && err != nil, unseen != nil:
 		c.showUnavailable(q, "payments-unseen", "/payments/"+id.String())
 		return
 	case !ok && c.showIfLost(q, given):
 		return
-	case !ok || p.Kind == journal.KindMandate || !waits && !p.ConfirmedBy(q.session.Customer, q.session.Epoch):
+	case !ok || p.Kind == journal.KindMandate || !waits && !q.isOwn(&p):
 		// Only the customer who confirmed a payment may learn that it exists.
 		c.showMessage(q, fasthttp.StatusNotFound, messagePage{tone: "bad", page: "not-yours", primary: c.toPayments(q)})
 		return
@@ -165,7 +171,10 @@ func (c *Pages) payment(q *request) {
 	case journal.KindRefund:
 		t.also = &web.Link{Href: "/payments/" + p.Parent.String(), Text: c.text(q, "refund-original")}
 	}
-	if v.tone == "wait" {
+	if p.InBacklog() {
+		t.also = t.primary
+		t.primary = c.toCancel(q, id)
+	} else if v.tone == "wait" {
 		if !waits {
 			t.more = []string{"doubt-keep"}
 		}

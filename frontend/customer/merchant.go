@@ -34,7 +34,7 @@ func merchantURL(p *journal.Payment, unsure bool) string {
 	failure := ""
 	switch {
 	case p.State == journal.StateSettled:
-	case unsure && !p.State.Final(), p.Reason == journal.ReasonRestored:
+	case unsure && !p.State.Final(), p.Reason == journal.ReasonRestored, p.InBacklog():
 		failure = "pending"
 	case p.State.Final() || p.State == journal.StateReceived:
 		failure = failureOf(p)

@@ -102,7 +102,8 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 	if t.bilingual {
 		c.inBothLanguages(q, &view, t.page+"-title", text)
 	}
-	if q.scanned() && q.payment.State.Final() {
+	mayLeave := q.payment.State.Final() || t.page == "accepted"
+	if q.scanned() && mayLeave {
 		c.sendToComputer(q, &view)
 	} else if view.Primary == nil && view.Back == "" && view.Cancel == nil && t.place == nil && t.page != "home" {
 		view.Primary = &web.Link{Href: "/", Text: c.text(q, "home-go")}
@@ -152,7 +153,7 @@ func (c *Pages) addOrder(q *request, view *web.Message) {
 		return
 	}
 	order := c.order(q)
-	if q.session != nil && q.payment.ConfirmedBy(q.session.Customer, q.session.Epoch) && q.payment.DebtorAccount != "" {
+	if q.isOwn(&q.payment) && q.payment.DebtorAccount != "" {
 		order.Account = q.accountOf(q.payment.DebtorAccount, q.payment.Amount.Currency)
 	}
 	if order.Number != "" && !q.linking() { // short enough to be read out, and it finds the payment just as well
@@ -230,7 +231,7 @@ func (c *Pages) showBusy(q *request) {
 	if !c.find(q) {
 		return
 	}
-	if q.payment.State != journal.StateReceived {
+	if !q.payment.AwaitsConfirmation() {
 		c.redirectToStep(q, "result", "")
 		return
 	}
@@ -302,7 +303,7 @@ func (c *Pages) showLocked(q *request) {
 	if q.id() != "" && !c.find(q) {
 		return
 	}
-	if q.link != "" && q.payment.State != journal.StateReceived {
+	if q.link != "" && !q.payment.AwaitsConfirmation() {
 		c.redirectToStep(q, "result", "")
 		return
 	}
@@ -327,7 +328,7 @@ func (c *Pages) showLocked(q *request) {
 		t.text = "locked-password"
 	}
 	t.sentences = append(t.sentences, c.text(q, "locked-until", "Minutes", minutes(until.Sub(now)), "Time", c.at(q, journal.MillisOf(until), "15:04 MST")))
-	if p := &q.payment; p.State == journal.StateReceived && p.Expires.Time().Before(until) {
+	if p := &q.payment; p.AwaitsConfirmation() && p.Expires.Time().Before(until) {
 		t.sentences = append(t.sentences, c.text(q, "locked-expires"))
 		t.still = true
 		if back := c.back(q); back != "" {
@@ -357,7 +358,7 @@ func (c *Pages) showBlocked(q *request) {
 	if q.id() != "" && !c.find(q) {
 		return
 	}
-	if q.link != "" && q.payment.State != journal.StateReceived {
+	if q.link != "" && !q.payment.AwaitsConfirmation() {
 		c.redirectToStep(q, "result", "")
 		return
 	}

@@ -90,7 +90,7 @@ func NewNotifier(c NotifierConfig) (*Notifier, error) {
 		config: c, site: site, mandates: make(chan notice, NoticesMax), debits: make(chan notice, NoticesMax), warnings: edge.NewRates(time.Minute, 1, 1),
 		results: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "netbank_customer_notices_total",
-			Help: "Notices of changed access, consents, revocations, debits and refunds by result: taken (by the gateway), no-phone, failed, dropped (the queue was full).",
+			Help: "Notices of changed access, consents, revocations, debits, refunds and unpaid payments by result: taken (by the gateway), no-phone, failed, dropped (the queue was full).",
 		}, []string{"result"}),
 	}
 	for _, result := range []string{"taken", "no-phone", "failed"} {
@@ -118,11 +118,14 @@ func (n *Notifier) Close() {
 	n.senders.Wait()
 }
 
-// Compose returns the message for an event with a security notice, of a mandate that has come into force or was revoked, or of
+// Compose returns the message for an event with a security notice, which includes an accepted payment that has ended unpaid,
+// of a mandate that has come into force or was revoked, or of
 // a debit or refund that has settled. Its To is empty if the customer has no phone. After any error but ErrNoticeGone, another
 // try may succeed.
 func (n *Notifier) Compose(e *journal.Event) (message.Message, error) {
-	if notice, ok := e.SecurityNotice(); ok {
+	if notice, ok := e.SecurityNotice(); ok && e.Subject == "payment" {
+		return n.composeUnpaid(e.Payment)
+	} else if ok {
 		return n.composeSecurity(e, &notice)
 	}
 	switch e.Action {
@@ -268,6 +271,23 @@ func (n *Notifier) compose(what notice) (message.Message, error) {
 		return termsInShort(l, &m, partnerName(partners, m.Partner), m.DebtorAccount)
 	}
 	return n.messageTo(m.Customer, m.SessionEpoch, what.status.String()+"-"+m.ID.String(), key, terms)
+}
+
+// composeUnpaid returns the message for an accepted payment that has ended unpaid. It gives no reason: the phone may be a thief's.
+func (n *Notifier) composeUnpaid(id journal.PaymentID) (message.Message, error) {
+	bank := n.config.Bank
+	p, ok, err := bank.Payment(id)
+	if !ok {
+		return message.Message{}, cmp.Or(err, ErrNoticeGone)
+	}
+	partners, _ := bank.(PartnerBank)
+	a := &p.Acceptance
+	return n.messageTo(a.Customer, a.SessionEpoch, "unpaid-"+id.String(), "text-unpaid", func(l web.Locale) []string {
+		return []string{
+			"Partner", partnerName(partners, p.Partner), "Payee", p.CreditorName, "Amount", show(l, p.Amount),
+			"Time", showTime(l, bank.TimeOf(a.At).In(n.config.Location), clockLayout),
+		}
+	})
 }
 
 func (n *Notifier) messageTo(customer journal.CustomerID, epoch journal.Epoch, id, key string, args func(web.Locale) []string) (message.Message, error) {

@@ -119,7 +119,7 @@ func (c *Pages) rememberQueued(q *request) {
 // isQueued reports whether a confirmation of the payment waits. Every confirmation begins with an attempt that names its
 // executor, so the leader is asked only if there is one.
 func (c *Pages) isQueued(p *journal.Payment) bool {
-	attempted := p.Kind == journal.KindRedirect && p.State == journal.StateReceived && p.Executor != journal.Executor{}
+	attempted := p.Kind == journal.KindRedirect && p.AwaitsConfirmation() && p.Executor != journal.Executor{}
 	return c.queue != nil && attempted && c.queue.Queued(p.ID)
 }
 
@@ -184,7 +184,7 @@ func (c *Pages) followQueue(q *request, sent journal.Millis) bool {
 	case q.payment.State == journal.StateAuthorised:
 		c.awaitUpdate(q, q.payment.Version)
 		return false
-	case q.payment.State != journal.StateReceived || err != nil:
+	case !q.payment.AwaitsConfirmation() || err != nil:
 		return false
 	case place.Waits:
 		c.showQueued(q, sent, place, place.Expected <= holdWithin && !unheld)

@@ -55,6 +55,7 @@ var shownPages = strings.Fields(`/
 	line/line-paused queued/queued-paused
 	line-full/-
 	provider-down/- provider-busy/- provider-refused/- /alert-provider-again /alert-provider-down /alert-provider-only
+	accepted/- rejected/rejected-late-limit rejected/rejected-access-ended rejected/rejected-merchant-stopped restored/restored-accepted
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

@@ -22,6 +22,7 @@ func (c *Pages) result(q *request) {
 	c.awaitSeen(q)
 	sent, offered := c.sent(q)
 	switch received := q.payment.State == journal.StateReceived; {
+	case q.payment.InBacklog():
 	case received && offered && c.queue != nil && !q.linking():
 		if c.followQueue(q, sent) {
 			return
@@ -33,7 +34,7 @@ func (c *Pages) result(q *request) {
 	if q.payment.State == journal.StateSettled {
 		c.rememberAccount(q)
 	}
-	if q.session != nil && q.payment.Customer != 0 && !q.payment.ConfirmedBy(q.session.Customer, q.session.Epoch) {
+	if q.isOthers() {
 		c.showMessage(q, fasthttp.StatusForbidden, messagePage{tone: "bad", page: "other", still: true})
 		return
 	}
@@ -47,6 +48,8 @@ func (c *Pages) result(q *request) {
 	switch q.payment.State {
 	case journal.StateReceived:
 		switch {
+		case q.payment.InBacklog():
+			c.showAccepted(q)
 		case !offered:
 			c.redirectToStep(q, "", "")
 		case c.Bank.Now()-sent < journal.Millis(UnheardFor.Milliseconds()):
@@ -65,7 +68,7 @@ func (c *Pages) result(q *request) {
 		c.showMessage(q, fasthttp.StatusOK, c.receipt(q, t))
 	case journal.StateRejected:
 		t.more = []string{"rejected-next"}
-		if q.session == nil && q.payment.Reason == journal.ReasonDeclined { // the merchant has the link too, and is told no more
+		if q.session == nil && q.payment.Reason.Shown(q.payment.Kind) == journal.ReasonDeclined { // the merchant has the link too, and is told no more
 			t.text = "rejected-declined"
 		}
 		c.showMessage(q, fasthttp.StatusOK, t)
@@ -155,6 +158,16 @@ func rejection(p *journal.Payment) string {
 		return "rejected-refund"
 	}
 	switch p.Reason {
+	case journal.ReasonCustomerLimit, journal.ReasonBankPaymentLimit, journal.ReasonBankDayLimit, journal.ReasonTOTPLimit:
+		if p.Kind == journal.KindRedirect {
+			return "rejected-late-limit"
+		}
+	}
+	switch p.Reason {
+	case journal.ReasonAccessEnded:
+		return "rejected-access-ended"
+	case journal.ReasonPartnerLocked:
+		return "rejected-merchant-stopped"
 	case journal.ReasonNoMandate:
 		return "rejected-no-mandate"
 	case journal.ReasonSingleLimit, journal.ReasonPeriodLimit:

@@ -63,8 +63,9 @@ func (c *Pages) deny(q *request, a *challenge, question *risk.Question, rule str
 	result, err := c.Bank.Submit(&journal.Command{Body: &command.Command_Deny{Deny: &command.Deny{
 		PaymentId: question.ID[:], Passkey: a.consent == nil, Customer: uint64(question.Customer), Factor: question.Factor, Rule: rule,
 	}}}, time.Now().Add(SubmitBudget))
+	unconfirmed := result.Payment.State == journal.StateNone || result.Payment.AwaitsConfirmation()
 	switch {
-	case err != nil, result.Verdict == journal.NotUpgraded, a.consent != nil && result.Payment.State <= journal.StateReceived:
+	case err != nil, result.Verdict == journal.NotUpgraded, a.consent != nil && unconfirmed:
 		c.refuseUnchecked(q, a)
 	case a.consent != nil:
 		q.update(result.Payment, true, nil)

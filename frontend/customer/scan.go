@@ -132,8 +132,8 @@ func (c *Pages) sendToComputer(q *request, view *web.Message) {
 	}
 }
 
-// returnAfterScan leads the computer on, and tells the page's script when to come. A payment that was paid, refused or cancelled
-// leads straight to the merchant: the customer has read the outcome on the phone, and others may see this screen.
+// returnAfterScan leads the computer on, and tells the page's script when to come. A payment that was paid, accepted, refused or
+// cancelled leads straight to the merchant: the customer has read the outcome on the phone, and others may see this screen.
 func (c *Pages) returnAfterScan(q *request) {
 	if q.wantsJSON() {
 		c.pollAfterScan(q)
@@ -143,12 +143,12 @@ func (c *Pages) returnAfterScan(q *request) {
 		return
 	}
 	c.awaitSeen(q)
-	if q.payment.Kind != journal.KindRedirect || q.payment.State == journal.StateReceived {
+	if q.payment.Kind != journal.KindRedirect || q.payment.AwaitsConfirmation() {
 		c.redirectToStep(q, "", "not-paid")
 		return
 	}
 	switch c.verdictOn(&q.payment).page {
-	case "settled", "rejected", "cancelled":
+	case "settled", "accepted", "rejected", "cancelled":
 		if back := c.back(q); back != "" {
 			q.Response.Header.Set("Location", back)
 			q.SetStatusCode(fasthttp.StatusSeeOther)
@@ -167,9 +167,17 @@ func (c *Pages) pollAfterScan(q *request) {
 		answer.State = "unknown"
 	case !found: // that page says so
 		answer = placeJSON{State: "over", Open: c.sameLink(q, q.id())}
-	case q.payment.State != journal.StateReceived && q.payment.State != journal.StateAuthorised:
+	case c.phoneIsDone(&q.payment):
 		answer = placeJSON{State: "over", Open: with(q.step("return"), "seen", strconv.FormatUint(uint64(q.payment.Version), 10))}
 	}
 	c.writePlaceJSON(q, answer, 0)
 	pageName{step: "scan"}.set(q.RequestCtx) // the answer has the line's format, but is about no place
+}
+
+// phoneIsDone reports whether the phone shows the outcome, or has stopped waiting for the receipt of an accepted payment.
+func (c *Pages) phoneIsDone(p *journal.Payment) bool {
+	if p.InBacklog() {
+		return c.Bank.Now() >= p.Acceptance.At+journal.ReceiptWait
+	}
+	return p.State != journal.StateReceived && p.State != journal.StateAuthorised
 }

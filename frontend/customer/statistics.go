@@ -36,7 +36,7 @@ func (c *Pages) countInStatistics(q *request, code string) {
 	case !ok:
 	case q.link == "" && q.linked != journal.PaymentID{}: // the link is genuine, but its payment cannot be looked up
 		counter.CountRefusal(0, journal.KindRedirect, refusal, q.linked)
-	case q.link != "" && p.Kind == journal.KindRedirect && p.State == journal.StateReceived:
+	case q.link != "" && p.Kind == journal.KindRedirect && p.AwaitsConfirmation():
 		counter.CountRefusal(p.Partner, p.Kind, refusal, p.ID)
 	}
 }

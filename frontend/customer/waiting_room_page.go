@@ -24,7 +24,7 @@ func (c *Pages) waitingRoom(q *request) {
 		if !c.find(q) {
 			return
 		}
-		if q.payment.State != journal.StateReceived {
+		if !q.payment.AwaitsConfirmation() {
 			if q.wantsJSON() {
 				c.writePlaceJSON(q, placeJSON{State: "over", Open: q.step("result")}, 0)
 				return

@@ -19,7 +19,7 @@ func BenchmarkReadOrder(b *testing.B) {
 	body := []byte(orderJSON)
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := readOrder(body, allCurrencies, testNow, 0); err != nil {
+		if _, err := readOrder(body, allCurrencies, testNow, 0, 0); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -41,7 +41,7 @@ type creation struct {
 
 func (a *API) create(ctx *fasthttp.RequestCtx, p *partner) {
 	a.createWith(ctx, p, func(body []byte, now journal.Millis) (c creation, err error) {
-		c.order, err = readOrder(body, a.currencies, now, a.offset(now))
+		c.order, err = readOrder(body, a.currencies, now, a.offset(now), a.bookLater())
 		return c, err
 	})
 }
@@ -76,6 +76,9 @@ func (a *API) createWith(ctx *fasthttp.RequestCtx, p *partner, read func(body []
 		c.expires = day - journal.Millis(expiresMax/time.Millisecond) // which the journal refuses, unless it knows the key
 	}
 	c.expires += now - day
+	if c.bookBy != 0 {
+		c.bookBy += now - day
+	}
 	fl, first := a.creates.begin(hashKey(p.id, key), hash)
 	if fl == nil {
 		a.capacity(ctx, capacityWait)
@@ -166,12 +169,13 @@ func (a *API) answerOf(id journal.PaymentID, o *order, res journal.Result, err e
 	}
 	switch res.Verdict {
 	case journal.Done, journal.Repeated:
-		return answer{payment: id}
+		return answer{payment: id, expires: res.Payment.Expires, bookBy: res.Payment.BookBy}
 	case journal.Exists:
 		if res.Payment.ID == (journal.PaymentID{}) {
 			break
 		}
-		return answer{payment: res.Payment.ID, existed: true, doubt: res.Payment.Lost(), lost: res.Payment.Lost()}
+		p := &res.Payment
+		return answer{payment: p.ID, existed: true, doubt: p.Lost(), lost: p.Lost(), expires: p.Expires, bookBy: p.BookBy}
 	case journal.KeyConflict:
 		return answer{problem: problemKeyReused}
 	case journal.TooMany:
@@ -189,6 +193,9 @@ func (a *API) answerOf(id journal.PaymentID, o *order, res journal.Result, err e
 	case journal.BadCommand:
 		if refusal, ok := errors.AsType[*fieldError](o.unlessRepeated); ok {
 			return answer{problem: refusal.kind, detail: refusal.detail}
+		}
+		if o.bookBy != 0 && o.bookBy == o.expires { // it has passed on the way
+			return answer{problem: problemFormat, detail: bookByPassed(a.timeOfDay()).Error()}
 		}
 		if o.seen&fieldExpiresAt != 0 {
 			// readOrder leaves this check to the journal, which looks at the key first. So a repeat gets its answer
@@ -302,7 +309,7 @@ func (a *API) writeCreated(ctx *fasthttp.RequestCtx, p *partner, result answer, 
 	case result.doubt:
 		b = a.appendDoubtful(b, result.payment, journal.Standing{State: journal.StateInDoubt})
 	default:
-		b = a.appendCreated(b, result.payment)
+		b = a.appendCreated(b, &result)
 	}
 	var location [len(pathPayments) + 1 + 36]byte
 	ctx.Response.Header.SetBytesV(fasthttp.HeaderLocation, appendSelf(location[:0], result.payment))
@@ -324,6 +331,7 @@ func createCommand(id journal.PaymentID, by journal.PartnerID, fl *pendingCreate
 		AmountMinor: o.minor, Currency: o.currency, CreditorAccount: o.creditorAccount, CreditorName: o.creditorName,
 		DebtorAccount: o.debtorAccount, DebtorIban: isIBAN(o.debtorAccount), EndToEndId: o.endToEndID, Remittance: o.remittance, RedirectUri: to.redirect,
 		NokRedirectUri: to.nok, NotificationUri: to.notification, ExpiresMs: int64(o.expires), CanonicalHash: fl.hash.canonical[:],
+		BookByMs: int64(o.bookBy),
 	}
 	if c.mandate != nil {
 		return &journal.Command{Id: ids[:16:16], Body: &command.Command_CreateMandate{CreateMandate: c.mandate.command(request)}}

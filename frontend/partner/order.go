@@ -44,6 +44,9 @@ type order struct {
 	remittance        string
 	expiresAt         string
 	expires           journal.Millis
+	bookLater         time.Duration // the bank's limit; with 0, bookBy is an unknown field
+	bookByText        string
+	bookBy            journal.Millis
 	executionDate     journal.Day
 	unlessRepeated    error             // the refusal of a request whose key the journal does not know
 	unstructured      string            // remittance before the other fields were joined to it
@@ -70,6 +73,7 @@ const (
 	fieldExecutionDate
 	fieldActivation
 	fieldCode
+	fieldBookBy
 )
 
 // fieldError describes what is wrong with a request, for the problem document.
@@ -87,8 +91,8 @@ func badField(field, format string, args ...any) error {
 // readOrder decodes and checks the body of a create. It ignores unknown fields, as the Berlin Group's guidelines
 // require, except those that would change what is paid, or when. An earlier release may have ignored those too, so they
 // only set unlessRepeated. offset is the bank's.
-func readOrder(body []byte, currencies []string, now journal.Millis, offset journal.UTCOffset) (order, error) {
-	var o order
+func readOrder(body []byte, currencies []string, now journal.Millis, offset journal.UTCOffset, bookLater time.Duration) (order, error) {
+	o := order{bookLater: bookLater}
 	unknown, err := readBody(body, orderFields, o.member)
 	if err != nil {
 		return o, err
@@ -98,7 +102,7 @@ func readOrder(body []byte, currencies []string, now journal.Millis, offset jour
 	if err != nil {
 		return o, cmp.Or(refusal, err)
 	}
-	o.unlessRepeated = cmp.Or(refusal, o.unlessRepeated)
+	o.unlessRepeated = cmp.Or(refusal, o.unlessRepeated, o.checkBookBy(now))
 	return o, nil
 }
 
@@ -130,6 +134,8 @@ func (o *order) member(s *scanner, name []byte) error {
 		return o.text(s, fieldRemittance, "remittanceInformationUnstructured", remittanceMax, &o.remittance)
 	case "expiresAt":
 		return o.text(s, fieldExpiresAt, "expiresAt", timeMax, &o.expiresAt)
+	case "bookBy":
+		return o.readBookBy(s, name)
 	case "instructedAmount":
 		return o.amountObject(s, &instructedAmount)
 	case "creditorAccount":

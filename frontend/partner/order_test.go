@@ -20,7 +20,7 @@ const testNow journal.Millis = 1_800_000_000_000
 func TestOrderIsReadAsWritten(t *testing.T) {
 	o, err := readOrder([]byte(` {"endToEndIdentification" : "a\u00e9\ud83d\ude00\"b", "instructedAmount":{"amount":"1.5","currency":"KWD","x":[1,{"y":null}]},
 		"creditorAccount":{"other":{"identification":"6222-0001","schemeName":"x"}},"creditorName":"Caf\u00e9","debtorAccount":{"iban":"de89 3704 0044 0532 0130 00"},
-		"unknown":{"deep":[true,false,null,-1.5e+3,"s"]},"expiresAt":"2027-01-15T10:00:00+02:00"} `), allCurrencies, testNow, 0)
+		"unknown":{"deep":[true,false,null,-1.5e+3,"s"]},"expiresAt":"2027-01-15T10:00:00+02:00"} `), allCurrencies, testNow, 0, time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +28,7 @@ func TestOrderIsReadAsWritten(t *testing.T) {
 		o.debtorAccount != "DE89370400440532013000" || int64(o.expires) != time.Date(2027, 1, 15, 8, 0, 0, 0, time.UTC).UnixMilli() {
 		t.Fatalf("%+v", o)
 	}
-	o, err = readOrder([]byte(orderJSON), allCurrencies, testNow, 0)
+	o, err = readOrder([]byte(orderJSON), allCurrencies, testNow, 0, time.Hour)
 	if err != nil || o.expires != testNow+15*60*1000 || o.minor != 12800 {
 		t.Fatalf("%+v %v", o, err)
 	}
@@ -43,7 +43,7 @@ func TestBadOrderNamesItsField(t *testing.T) {
 		}
 		change(m)
 		body, _ := json.Marshal(m)
-		_, err := readOrder(body, allCurrencies, testNow, 0)
+		_, err := readOrder(body, allCurrencies, testNow, 0, time.Hour)
 		var field *fieldError
 		if !errors.As(err, &field) || !strings.HasPrefix(field.detail, want) {
 			t.Errorf("%s: %v, want %s…", body, err, want)
@@ -88,7 +88,7 @@ func TestBadOrderNamesItsField(t *testing.T) {
 
 	raw := func(body, want string) {
 		t.Helper()
-		if _, err := readOrder([]byte(body), allCurrencies, testNow, 0); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := readOrder([]byte(body), allCurrencies, testNow, 0, time.Hour); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", body, err, want)
 		}
 	}
@@ -171,7 +171,7 @@ func FuzzReadOrder(f *testing.F) {
 				}
 			}
 		}
-		o, err := readOrder(body, allCurrencies, testNow, 0)
+		o, err := readOrder(body, allCurrencies, testNow, 0, time.Hour)
 		if err != nil {
 			var field *fieldError
 			if !errors.As(err, &field) || !utf8.ValidString(field.detail) {

@@ -241,26 +241,29 @@ func (a *API) details(ctx *fasthttp.RequestCtx, p *partner) {
 }
 
 func (a *API) scaStatus(ctx *fasthttp.RequestCtx, p *partner) {
-	payment, now, ok := a.standing(ctx, p)
+	payment, ok := a.payment(ctx, p)
 	if !ok {
 		return
 	}
 	// Each payment has a single authorisation, whose id is the payment's.
 	text, _ := ctx.UserValue("authId").(string)
-	if id, err := journal.ParsePaymentID(text); err != nil || id != payment {
+	if id, err := journal.ParsePaymentID(text); err != nil || id != payment.ID {
 		a.problemDetail(ctx, problemUnknown, "this payment has no such authorisation")
 		return
 	}
-	setRetryHint(ctx, now.State)
+	setRetryHint(ctx, payment.State)
 	b := append(make([]byte, 0, 64), `{"scaStatus":"`...)
-	b = append(b, scaStatusOf(now.State.Shown(now.Reason))...)
+	b = append(b, scaStatusOf(&payment)...)
 	writeJSON(ctx, append(b, `"}`...))
 }
 
 // scaStatusOf returns the status of the customer's authentication, not of the money. It is finalised as soon as the
 // customer's consent is committed.
-func scaStatusOf(s journal.State) string {
-	switch s {
+func scaStatusOf(p *journal.Payment) string {
+	if p.Acceptance.At != 0 {
+		return "finalised"
+	}
+	switch p.State.Shown(p.Reason) {
 	case journal.StateReceived:
 		return "received"
 	case journal.StateCancelled, journal.StateExpired:
@@ -312,6 +315,10 @@ func (a *API) cancel(ctx *fasthttp.RequestCtx, p *partner) {
 // which promises that nothing was charged, for a payment that was cancelled in a restore: it may have been paid after
 // the backup.
 func (a *API) writeCancelled(ctx *fasthttp.RequestCtx, payment journal.Payment) {
+	if payment.Reason == journal.ReasonRestored && payment.Acceptance.At != 0 {
+		a.problemDetail(ctx, problemState, "the bank was restarted or restored while this payment waited, and may have debited it before; ask the bank")
+		return
+	}
 	if payment.Reason == journal.ReasonRestored {
 		a.problemDetail(ctx, problemState, "the bank has gone back to a backup, and may have debited this payment before; ask the bank")
 		return
@@ -320,7 +327,7 @@ func (a *API) writeCancelled(ctx *fasthttp.RequestCtx, payment journal.Payment) 
 		ctx.SetStatusCode(fasthttp.StatusNoContent)
 		return
 	}
-	a.problemDetail(ctx, problemState, "the payment is "+payment.State.Code()+"; only a payment that is RCVD can be cancelled")
+	a.problemDetail(ctx, problemState, "the payment is "+payment.State.Code()+"; only a payment that is RCVD or ACCP can be cancelled")
 }
 
 func (a *API) notificationKeys(ctx *fasthttp.RequestCtx, p *partner) {
@@ -390,11 +397,16 @@ func (a *API) appendRedirect(b []byte, id journal.PaymentID) []byte {
 	return append(b, `"},`...)
 }
 
-// appendCreated appends the answer to a create. It depends only on the id, so that every repeat gets the same answer.
-func (a *API) appendCreated(b []byte, id journal.PaymentID) []byte {
+// appendCreated appends the answer to a create. It does not tell how the payment has gone on, so that every repeat gets the same
+// status. A payment with a bookBy also has its two times, which the bank may have cut.
+func (a *API) appendCreated(b []byte, result *answer) []byte {
+	id := result.payment
 	b = append(b, `{"paymentId":"`...)
 	b = appendID(b, id)
 	b = append(b, `","transactionStatus":"RCVD","version":1,`...)
+	if result.bookBy != 0 {
+		b = a.appendDeadlines(b, result.expires, result.bookBy)
+	}
 	return append(a.appendLinks(b, id, true), '}')
 }
 
@@ -409,11 +421,11 @@ func (a *API) appendDoubtful(b []byte, id journal.PaymentID, s journal.Standing)
 // appendStatus appends the members that describe a payment's status.
 func appendStatus(b []byte, p journal.Standing) []byte {
 	b = append(b, `"transactionStatus":"`...)
-	b = append(b, p.State.Shown(p.Reason).Code()...)
+	b = append(b, p.State.CodeWith(p.Reason)...)
 	b = append(b, '"')
 	if p.Reason != journal.ReasonNone {
 		b = append(b, `,"reason":"`...)
-		b = append(b, p.Reason.String()...)
+		b = append(b, p.Reason.Shown(p.Kind).String()...)
 		b = append(b, '"')
 	}
 	b = append(b, `,"version":`...)
@@ -421,9 +433,17 @@ func appendStatus(b []byte, p journal.Standing) []byte {
 }
 
 func (a *API) appendDetails(b []byte, p *journal.Payment) []byte {
-	b = append(a.appendPayment(b, p), `"expiresAt":"`...)
-	b = append(a.appendTime(b, p.Expires), `",`...)
+	b = a.appendDeadlines(a.appendPayment(b, p), p.Expires, p.BookBy)
 	return append(a.appendLinks(b, p.ID, p.State == journal.StateReceived), '}')
+}
+
+// appendDeadlines appends expiresAt and, unless it is 0, bookBy, each with a comma.
+func (a *API) appendDeadlines(b []byte, expires, bookBy journal.Millis) []byte {
+	b = a.appendTime(append(b, `"expiresAt":"`...), expires)
+	if bookBy != 0 {
+		b = a.appendTime(append(b, `","bookBy":"`...), bookBy)
+	}
+	return append(b, `",`...)
 }
 
 // appendPayment begins an object with what all kinds of payment show, and ends with a comma. It leaves out the debtor's

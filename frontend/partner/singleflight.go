@@ -43,6 +43,8 @@ type answer struct {
 	problem  *problemKind
 	detail   string // of the problem; if empty, the default detail of its kind
 	capacity bool   // the problem is a 503
+
+	expires, bookBy journal.Millis // of the payment
 }
 
 // begin returns the pending create of a key. If first is true, the caller must perform the create and then call finish. The

@@ -1,5 +1,5 @@
-// Package notices tells customers by message of changes to their access, and of their mandates, debits and refunds. The leader
-// reads them from the feed of events, and records in the journal how far it has come:
+// Package notices tells customers by message of changes to their access, of their mandates, debits and refunds, and of accepted
+// payments that end unpaid. The leader reads them from the feed of events, and records in the journal how far it has come:
 //
 //	feed ──> waiting notices ──> senders ──> message gateway
 //	  ▲            │

@@ -102,13 +102,13 @@ func New(c Config) *Sender {
 	s.queues = [...]queue{
 		{Sender: s, number: 0, senders: mandateSenders, wants: func(e *journal.Event) bool {
 			if _, ok := e.SecurityNotice(); ok {
-				return !byImport(e)
+				return !comesInBulk(e)
 			}
 			return e.Subject == "mandate" && e.Customer != 0 && (e.Action == journal.MandateInForce.String() || e.Action == journal.MandateRevoked.String())
 		}},
 		{Sender: s, number: 1, senders: message.OffersMax - mandateSenders, yields: true, wants: func(e *journal.Event) bool {
 			if _, ok := e.SecurityNotice(); ok {
-				return byImport(e)
+				return comesInBulk(e)
 			}
 			return e.Action == journal.StateSettled.String() && (e.Kind == journal.KindDebit.String() || e.Kind == journal.KindRefund.String())
 		}},
@@ -116,8 +116,8 @@ func New(c Config) *Sender {
 	return s
 }
 
-// byImport picks the security notices that share the queue of debits: one file may cause a million.
-func byImport(e *journal.Event) bool { return e.Reason == "import" }
+// comesInBulk picks the security notices that share the queue of debits: one file, or a backlog that expires, may cause a million.
+func comesInBulk(e *journal.Event) bool { return e.Reason == "import" || e.Subject == "payment" }
 
 // SentBefore reports whether a journal needs no event before a cursor for its notices.
 func SentBefore(m *journal.Machine, cursor feed.Cursor) bool {

@@ -49,9 +49,12 @@ type Amount struct {
 	Amount   string `json:"amount"`
 }
 
-// typeOf returns the event type of a change to this state.
-func typeOf(s journal.State) string {
-	switch s {
+// typeOf returns the event type of a change to this state, with this reason.
+func typeOf(s journal.State, r journal.Reason) string {
+	if r == journal.ReasonAccepted {
+		return "payment.accepted"
+	}
+	switch s.Shown(r) {
 	case journal.StateReceived:
 		return "payment.received"
 	case journal.StateAuthorised:
@@ -100,7 +103,7 @@ func Body(n journal.Notice, p journal.Payment) (b []byte, err error) {
 	if n.Mandate != 0 {
 		b, err = json.Marshal(MandateMessage{mandateTypeOf(n.Mandate), at, Mandate{n.Payment.String(), n.Mandate.Code(), n.Version}})
 	} else {
-		b, err = json.Marshal(Message{typeOf(n.State.Shown(n.Reason)), at, paymentOf(n, &p)})
+		b, err = json.Marshal(Message{typeOf(n.State, n.Reason), at, paymentOf(n, &p)})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("webhook: writing a message: %w", err)
@@ -110,7 +113,7 @@ func Body(n journal.Notice, p journal.Payment) (b []byte, err error) {
 
 func paymentOf(n journal.Notice, p *journal.Payment) Payment {
 	data := Payment{
-		PaymentID: n.Payment.String(), TransactionStatus: n.State.Shown(n.Reason).Code(), Reason: n.Reason.String(), Version: n.Version,
+		PaymentID: n.Payment.String(), TransactionStatus: n.State.CodeWith(n.Reason), Reason: n.Reason.String(), Version: n.Version,
 		EndToEndID:       p.EndToEndID,
 		InstructedAmount: Amount{Currency: p.Amount.Currency, Amount: money.Format(p.Amount.Minor, p.Amount.Currency)},
 	}
