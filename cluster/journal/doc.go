@@ -47,8 +47,8 @@
 //
 // # The grant
 //
-// Authorise and Express are the only commands that let a payment move money. docs/internals/architecture.md describes
-// Express, which grants debits under mandates, and refunds. In one step Authorise records the customer's consent,
+// Authorise, Express and Book are the only commands that let a payment move money. docs/internals/architecture.md describes
+// Express, which grants debits under mandates, and refunds, and Book, which grants what Accept has put into the backlog. In one step Authorise records the customer's consent,
 // takes a seat in the core and assigns the payment's identity there. Apply checks every condition again, whatever was checked
 // before:
 //

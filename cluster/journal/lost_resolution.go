@@ -64,7 +64,7 @@ func (m *Machine) resolveLost(c *command.ResolveLost, out *Result) {
 	act.Detail = lostDecisionDetail(c)
 	if m.awaitApproval(&act, out) {
 		if out.Verdict == Done {
-			m.needs(VersionRestore)
+			m.needs(max(VersionRestore, resolveLostNeeds(c).known))
 		}
 		return
 	}

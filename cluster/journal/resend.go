@@ -40,8 +40,8 @@ func (m *Machine) PresentNotice(partner PartnerID, id PaymentID) (n Notice, _ Ve
 		n = Notice{Partner: mandate.Partner, Payment: id, Version: mandate.Version, Mandate: mandate.Status}
 		sendable = mandate.NotificationURI != "" && mandate.Status != MandateAwaiting
 	} else if p, ok := m.Payment(id); ok && p.Kind != KindMandate {
-		n = Notice{Partner: p.Partner, Payment: id, Version: p.Version, State: p.State, Reason: p.Reason}
-		sendable = p.NotificationURI != "" && p.State != StateReceived
+		n = Notice{Partner: p.Partner, Payment: id, Version: p.Version, State: p.State, Reason: p.Reason.Shown(p.Kind)}
+		sendable = p.NotificationURI != "" && !p.AwaitsConfirmation()
 	}
 	switch p := m.partnerIndex[partner]; {
 	case p == nil || n.Partner != partner:
