@@ -49,6 +49,7 @@
 //
 //	api, config, node   types and errors, limits, start and shutdown
 //	submit              commands that need no seat
+//	accept              a confirmation that needs no seat yet; leader_backlog grants it later (rule 10)
 //	leader_             also load shedding, the concurrency limit, policy, quotas, versions, the read index, housekeeping, transfer and resignation
 //	health              whether this coordinator keeps up with the journal
 //	forward_            also dialling, accepting and decoding streams

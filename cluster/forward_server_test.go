@@ -42,6 +42,10 @@ func TestRule1_NodeCanOnlyNameItselfAsExecutor(t *testing.T) {
 	f(wire.Kind_KIND_COMMAND, notSent(1, 7), true)
 	f(wire.Kind_KIND_AUTHORISE, notSent(2, 7), true)
 	f(wire.Kind_KIND_UNSPECIFIED, notSent(2, 7), true)
+	book := &journal.Command{Id: id, Body: &command.Command_Book{Book: &command.Book{PaymentId: id, Node: 2, Incarnation: 7}}}
+	f(wire.Kind_KIND_AUTHORISE, book, true)
+	f(wire.Kind_KIND_COMMAND, book, true)
+	f(wire.Kind_KIND_COMMAND, checkBacklogCall(command.BacklogCheck_BACKLOG_CHECK_ARCHIVE_CURRENT).cmd, true)
 	good := attempt()
 	good.Id = id
 	f(wire.Kind_KIND_COMMAND, good, false)

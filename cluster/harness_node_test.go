@@ -31,6 +31,7 @@ type testNode struct {
 	made    uint32
 	commit  time.Duration
 	lasts   time.Duration // how long the next payment can be confirmed; 0: 15 minutes
+	bookBy  time.Duration // of all further payments; 0: none
 	// What was put without a node, for rigs that have more copies of the journal than one.
 	puts    []*journal.Batch
 	putAlso func(*journal.Batch)
@@ -63,6 +64,9 @@ func (r *testNode) put(c *journal.Command) journal.Result {
 	r.t.Helper()
 	c.Id = newCommandID()
 	b := &journal.Batch{Version: 1, StampMs: time.Now().UnixMilli(), Commands: []*journal.Command{c}}
+	if c.GetCreatePayment().GetBookByMs() != 0 {
+		b.Version = journal.VersionBacklog
+	}
 	out, err := r.disk.apply(0, b, nil)
 	if r.putAlso != nil {
 		r.putAlso(b)
@@ -149,11 +153,16 @@ func (r *testNode) createFor(partner journal.PartnerID) Confirmation {
 	key := newCommandID()
 	lasts := cmp.Or(r.lasts, 15*time.Minute)
 	r.lasts = 0
+	var bookBy int64
+	if r.bookBy != 0 {
+		lasts = min(lasts, r.bookBy)
+		bookBy = time.Now().Add(r.bookBy).UnixMilli()
+	}
 	r.put(&journal.Command{Body: &command.Command_CreatePayment{CreatePayment: &command.CreatePayment{
 		PaymentId: id[:], Partner: uint32(partner), IdempotencyKey: key, RequestHash: key, AmountMinor: 1990, Currency: "CNY",
 		CreditorAccount: "6222999999990001", CreditorName: "Shop", EndToEndId: "order-1",
 		RedirectUri: "https://shop.example/back", NotificationUri: "https://shop.example/told",
-		ExpiresMs: time.Now().Add(lasts).UnixMilli(),
+		ExpiresMs: time.Now().Add(lasts).UnixMilli(), BookByMs: bookBy,
 	}}})
 	return Confirmation{
 		Payment: id, Customer: journal.CustomerID(customer), SessionEpoch: 1,

@@ -166,8 +166,9 @@ func (l *leader) idle() {
 
 // tickInterval returns how long the leader may sleep if nothing happens.
 func (l *leader) tickInterval() time.Duration {
-	busy := len(l.calls)+len(l.detached)+l.urgent.len()+l.ordinary.len()+l.backlog.length > 0 || l.n.Line().Closed || l.now < l.line.heldUntil
-	if l.phase == ready && busy {
+	busy := len(l.calls)+len(l.detached)+l.urgent.len()+l.ordinary.len() > 0 || l.n.Line().Closed || l.now < l.line.heldUntil
+	books := l.backlog.length > 0 && l.backlog.stop == BacklogMoves
+	if l.phase == ready && (busy || books) {
 		return fineTick
 	}
 	return coarseTick

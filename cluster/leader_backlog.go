@@ -52,7 +52,6 @@ type backlogController struct {
 	pace     throttle // of all partners
 	partners map[journal.PartnerID]*partnerBacklog
 	lastTry  journal.PartnerID // who has had the last offer, so that scarce ones rotate
-	ready    int               // payments that only wait for an offer
 }
 
 // partnerBacklog exists while a partner has payments in the backlog, or on their way from there to the core.
@@ -110,7 +109,6 @@ func (l *leader) tickBacklog() {
 func (l *leader) readBacklog() {
 	b := &l.backlog
 	b.length = 0
-	b.ready = 0
 	for _, p := range b.partners {
 		p.length = 0
 	}
@@ -187,11 +185,7 @@ func (l *leader) renewOffers() {
 	wanted, calls := make(map[journal.PartnerID]int, len(ids)), 0
 	for id, p := range b.partners {
 		calls += len(p.calls)
-		offers := p.offers()
-		wanted[id] = min(min(p.length, share)-offers, p.pace.room(l.now, len(p.calls)))
-		if !p.pace.probing && !b.pace.probing {
-			b.ready += max(p.length-offers-max(wanted[id], 0), 0)
-		}
+		wanted[id] = min(min(p.length, share)-p.offers(), p.pace.room(l.now, len(p.calls)))
 	}
 	for room := b.pace.room(l.now, calls); room > 0; {
 		if ids = slices.DeleteFunc(ids, func(id journal.PartnerID) bool { return wanted[id] <= 0 }); len(ids) == 0 {
@@ -294,6 +288,16 @@ func isTechnical(a *Answer) bool {
 func (l *leader) waitingOffers() (n int) {
 	for _, p := range l.backlog.partners {
 		n += p.offers()
+	}
+	return n
+}
+
+// unoffered counts the payments that wait only for their turn, and have no offer yet.
+func (b *backlogController) unoffered() (n int) {
+	for _, p := range b.partners {
+		if b.stop == BacklogMoves && !p.pace.probing {
+			n += max(p.length-p.offers(), 0)
+		}
 	}
 	return n
 }

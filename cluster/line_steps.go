@@ -203,7 +203,7 @@ func (l *leader) passRoom(waiting int) {
 		signIns = passwords.perSecond()
 	}
 	load := l.gate.Load()
-	load.FlowQueue += weightDebit * float64(l.backlog.ready) // so the room calls fewer, and the backlog stays short
+	load.FlowQueue += weightDebit * float64(l.backlog.unoffered()) // so the room calls fewer, and the backlog stays short
 	lc.room.Pass(l.now, load, waiting, signIns)
 }
 

@@ -1,7 +1,10 @@
 package banktest
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -39,7 +42,7 @@ func (b *Bank) fillBacklog(n int) (waiting []flow.Created) {
 	told := make([]flow.Told, n)
 	created := make([]flow.Created, n)
 	for i := range n {
-		created[i] = b.createBookBy(fmt.Sprint("later-", i), 30*time.Minute)
+		created[i] = b.createBookBy(fmt.Sprint("later-", i), 7*time.Minute)
 		go func() { told[i], _ = b.Customer(i).Pay(created[i].Link, false) }()
 		time.Sleep(10 * time.Millisecond)
 	}
@@ -93,5 +96,233 @@ func TestTheBacklogIsBookedOldestFirst_AlsoAfterARestart(t *testing.T) {
 			}
 			last = p.ChangedAt
 		}
+	})
+}
+
+// wantPage opens an address, and checks the page's name and some of its words.
+func (b *Bank) wantPage(c *flow.Customer, address, name string, words ...string) *flow.Page {
+	b.T.Helper()
+	page, err := c.Open(address)
+	must(b.T, err)
+	if page.Name != name {
+		b.T.Fatalf("the page is %q, want %q\n%s", page.Name, name, page.Body)
+	}
+	for _, word := range words {
+		if !strings.Contains(string(page.Body), word) {
+			b.T.Errorf("the page %q lacks %q\n%s", name, word, page.Body)
+		}
+	}
+	return page
+}
+
+// press sends the form of a page whose address contains a word.
+func (b *Bank) press(c *flow.Customer, page *flow.Page, action string) *flow.Page {
+	b.T.Helper()
+	i := slices.IndexFunc(page.Forms, func(f flow.Form) bool { return strings.Contains(f.Action, action) })
+	if i < 0 {
+		b.T.Fatalf("the page %q has no form for %s", page.Name, action)
+	}
+	next, err := c.Submit(page, &page.Forms[i])
+	must(b.T, err)
+	return next
+}
+
+func (b *Bank) signedIn(i int) *flow.Customer {
+	b.T.Helper()
+	c := b.Customer(i)
+	must(b.T, c.SignIn())
+	return c
+}
+
+func (b *Bank) debitsAtCore() int {
+	b.T.Helper()
+	var status struct{ Debits int }
+	must(b.T, json.Unmarshal(b.Send(http.MethodGet, b.Demo.Core.Admin+"/status", ""), &status))
+	return status.Debits
+}
+
+func TestBookBy_IsIgnoredWithoutTheSettingOrAnArchive(t *testing.T) {
+	f := func(flags ...string) {
+		Run(t, func(b *Bank) {
+			time.Sleep(3 * time.Second)
+			created := b.createBookBy("ignored", -time.Hour)
+			told, _ := b.Customer(0).Pay(created.Link, false)
+			if p, err := b.Partner.Get(created.PaymentID); err != nil || told != flow.ToldSettled || p.Version != 3 || !p.BookBy.IsZero() {
+				t.Errorf("with %q, the customer is told %v, and the payment is %+v (%v)", flags, told, p, err)
+			}
+		}, flags...)
+	}
+	f()
+	f("--book-later=1h", "--archive=")
+	f("--book-later=1h", "--no-line")
+}
+
+func TestAnAcceptedPaymentIsShownAsNotPaid_AndCanBeCancelled(t *testing.T) {
+	runWithBacklog(t, func(b *Bank) {
+		b.wantPage(b.signedIn(9), b.createBookBy("unconfirmed", time.Hour).Link, "confirm", "at the latest, even if you sign out")
+		waiting := b.fillBacklog(5)
+		b.wantPage(b.signedIn(8), waiting[0].Link, "refused; why=other-customer")
+		owner := b.signedIn(1)
+		b.wantPage(owner, b.Demo.Customer.URL+"/payments", "payments", "Confirmed, not paid yet")
+		b.wantPage(owner, b.Demo.Customer.URL+"/payments/"+waiting[0].PaymentID, "accepted", "Follow or cancel")
+
+		page := b.wantPage(b.Customer(2), waiting[1].Link, "accepted", "Confirmed, not paid yet", "error=pending")
+		b.press(b.Customer(2), page, "/cancel")
+		certain, err := b.Partner.Cancel(waiting[2].PaymentID)
+		if !certain || err != nil {
+			t.Errorf("the partner's cancellation: %v, %v", certain, err)
+		}
+		b.Faults(`{"capacity":1}`)
+		time.Sleep(time.Minute)
+		b.wantStatus("CANC cancelled-by-customer", waiting[1])
+		b.wantStatus("CANC cancelled-by-partner", waiting[2])
+		b.wantStatus("ACSC", waiting[0], waiting[3])
+		if next, err := b.Customer(2).Open(b.Demo.Customer.URL + page.Again); err != nil || next.Name != "cancelled" {
+			t.Errorf("the page turns into %+v (%v)", next, err)
+		}
+		if b.debitsAtCore() != 3 || !b.Gateway.Has("unpaid-"+waiting[2].PaymentID) || b.Gateway.Has("unpaid-"+waiting[3].PaymentID) {
+			t.Errorf("the core has %d debits, or the wrong customer is told", b.debitsAtCore())
+		}
+	})
+}
+
+func TestOutMeansOut_AFreezeStopsAnAcceptedPayment_ASignOutDoesNot(t *testing.T) {
+	runWithBacklog(t, func(b *Bank) {
+		waiting := b.fillBacklog(3)
+		frozen, leaving := b.signedIn(1), b.signedIn(2)
+		b.press(frozen, b.wantPage(frozen, b.Demo.Customer.URL+"/freeze", "freeze"), "/freeze")
+		b.press(leaving, b.wantPage(leaving, waiting[1].Link, "accepted"), "/sign-out")
+		b.wantStatus("RJCT declined", waiting[0])
+		b.wantPage(b.Customer(1), waiting[0].Link, "rejected; why=declined")
+		time.Sleep(time.Minute)
+		b.wantStatus("ACSC", waiting[1])
+		if !b.Gateway.Has("unpaid-" + waiting[0].PaymentID) {
+			t.Error("the customer is not told")
+		}
+		b.Operate(0, []string{"customers", "unblock", b.Demo.Customers[1].Username, "--reason=test", "--yes"})
+		b.wantPage(b.signedIn(1), waiting[0].Link, "rejected; why=access-ended")
+	})
+}
+
+func TestAcceptedEndsOnce_ABacklogThatCannotMoveEndsUnpaidAtBookBy(t *testing.T) {
+	runWithBacklog(t, func(b *Bank) {
+		waiting := b.fillBacklog(3)
+		b.Operate(0, []string{"policy", "set", "--close=confirm", "--reason=test", "--yes"})
+		time.Sleep(6 * time.Minute)
+		b.wantStatus("ACCP accepted", waiting...)
+		time.Sleep(2 * time.Minute)
+		b.wantStatus("RJCT not-sent", waiting...)
+		if b.debitsAtCore() != 1 || !b.Gateway.Has("unpaid-"+waiting[0].PaymentID) {
+			t.Errorf("the core has %d debits, or the customer is not told", b.debitsAtCore())
+		}
+	})
+}
+
+func TestRule10_ARestoreOrADrillPutsTheBacklogInDoubt(t *testing.T) {
+	runWithBacklog(t, func(b *Bank) {
+		waiting := b.fillBacklog(4)
+		backup, until := b.Backup(), "--until="+time.Now().Format(time.RFC3339)
+		time.Sleep(time.Minute)
+		b.Operate(0, []string{"customers", "block", b.Demo.Customers[1].Username, "--reason=test", "--yes"})
+		time.Sleep(2 * time.Second)
+		b.wantStatus("ACSC", waiting...)
+		check := func(copied *Bank) {
+			time.Sleep(time.Minute)
+			copied.wantStatus("PDNG restored", waiting...)
+			copied.wantPage(copied.Customer(2), waiting[1].Link, "restored", "may have been debited")
+			if b.debitsAtCore() != 4 || b.Gateway.Has("unpaid-"+waiting[0].PaymentID) {
+				t.Errorf("the core has %d debits, or a customer is told that nothing was charged", b.debitsAtCore())
+			}
+		}
+		b.Drill(backup, check)
+		b.Restore(b.Dev.Archive, until) // which keeps the block
+		check(b)
+	})
+}
+
+func TestRule10_AnOldDiskPaysNothing_AndSaysOfNothingThatItWasNotCharged(t *testing.T) {
+	f := func(name string, archiveOf func(b *Bank, old string) string) {
+		t.Run(name, func(t *testing.T) {
+			runWithBacklog(t, func(b *Bank) {
+				waiting := b.fillBacklog(5)
+				disk := b.CopyDisk()
+				oldArchive := b.copyOf(b.Dev.Archive)
+				time.Sleep(130 * time.Second)
+				b.wantStatus("ACSC", waiting...)
+				b.Node.Kill()
+				b.Flags = append(b.Flags, "--data-dir="+disk, "--archive="+archiveOf(b, oldArchive))
+				b.Start()
+				time.Sleep(20 * time.Second)
+				b.Restart() // a short stop does not make it the newest
+				time.Sleep(130 * time.Second)
+				b.wantStatus("ACCP accepted", waiting...)
+
+				b.Faults(`{"capacity":1}`)
+				if told, err := b.Customer(9).Pay(b.createBookBy("present", time.Hour).Link, false); told != flow.ToldSettled {
+					t.Errorf("a new customer is told %v (%v)", told, err)
+				}
+				if certain, _ := b.Partner.Cancel(waiting[0].PaymentID); certain {
+					t.Error("the partner is told that it is cancelled")
+				}
+				b.Operate(0, []string{"customers", "block", b.Demo.Customers[2].Username, "--reason=test", "--yes"})
+				b.wantStatus("PDNG restored", waiting[:2]...)
+				time.Sleep(150 * time.Second) // until bookBy
+				b.wantStatus("PDNG restored", waiting...)
+				if b.debitsAtCore() != 6 || b.Gateway.Has("unpaid-"+waiting[3].PaymentID) {
+					t.Errorf("the core has %d debits, or a customer is told that nothing was charged", b.debitsAtCore())
+				}
+			})
+		})
+	}
+	f("beside an archive of its age", func(_ *Bank, old string) string { return old })
+	f("beside an empty archive", func(b *Bank, _ string) string { return b.T.TempDir() })
+	f("without an archive", func(*Bank, string) string { return "" })
+}
+
+func TestRule10_AYoungCopyStopsAtTheBanksArchive(t *testing.T) {
+	runWithBacklog(t, func(b *Bank) {
+		b.fillBacklog(3)
+		disk := b.CopyDisk()
+		time.Sleep(30 * time.Second)
+		b.Node.Kill()
+		if !b.StartOld(disk, func(*Bank) { time.Sleep(time.Minute) }) || b.debitsAtCore() != 3 {
+			t.Errorf("the old node runs, or the core has %d debits", b.debitsAtCore())
+		}
+	})
+}
+
+func TestRule10_OnlyALongStopWithABacklogWaits(t *testing.T) {
+	f := func(down time.Duration, want string) {
+		runWithBacklog(t, func(b *Bank) {
+			waiting := b.fillBacklog(3)
+			b.Node.Kill()
+			b.Faults(`{"capacity":1}`)
+			time.Sleep(down)
+			b.Start()
+			time.Sleep(time.Minute)
+			b.wantStatus(want, waiting...)
+		})
+	}
+	f(110*time.Second, "ACSC")
+	f(130*time.Second, "ACCP accepted")
+
+	runWithBacklog(t, func(b *Bank) {
+		b.Node.Kill()
+		time.Sleep(time.Hour)
+		b.Start()
+		time.Sleep(3 * time.Second)
+		waiting := b.fillBacklog(3)
+		time.Sleep(time.Minute)
+		b.wantStatus("ACSC", waiting...)
+	})
+}
+
+func TestABacklogIsBookedAfterTheSettingIsRemoved(t *testing.T) {
+	runWithBacklog(t, func(b *Bank) {
+		waiting := b.fillBacklog(3)
+		b.Flags = nil
+		b.Restart()
+		time.Sleep(time.Minute)
+		b.wantStatus("ACSC", waiting...)
 	})
 }
