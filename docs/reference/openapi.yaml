@@ -1010,14 +1010,14 @@ components:
       description: Grows with each change of the payment or mandate; ignore lower ones. 0 while the creation is not certain.
     TransactionStatus:
       type: string
-      enum: [RCVD, ACSP, ACSC, RJCT, CANC, PDNG]
-      description: RCVD received, ACSP accepted and at the core, ACSC settled, RJCT rejected or expired, CANC cancelled, PDNG in doubt.
+      enum: [RCVD, ACCP, ACSP, ACSC, RJCT, CANC, PDNG]
+      description: RCVD received, ACCP confirmed but not paid yet (only with bookBy), ACSP at the core, ACSC settled, RJCT rejected or expired, CANC cancelled, PDNG in doubt.
     Reason:
       type: string
       description: Why the payment has its status. Reasons may be added, so accept those that you do not know.
       examples: [declined, not-sent, expired, cancelled-by-partner, cancelled-by-customer, reversed, no-answer, core-uncertain, core-unavailable, restored, core-differs, resolved-by-operator,
         mandate-not-in-force, single-limit, period-limit, customer-limit, customer-blocked, account-removed, not-refundable, refund-limit, original-disputed,
-        bank-payment-limit, bank-day-limit, bank-mandate-day-limit, risk-denied]
+        bank-payment-limit, bank-day-limit, bank-mandate-day-limit, risk-denied, accepted, partner-locked]
     RequestID: {type: string, minLength: 8, maxLength: 128, pattern: '^[!-~]+$', description: Usually a UUID.}
     Currency: {type: string, pattern: '^[A-Z]{3}$', description: ISO 4217. The bank decides which it accepts.}
     Amount:
@@ -1081,6 +1081,10 @@ components:
           type: string
           format: date-time
           description: Until when the customer can confirm. Default is in 15 minutes, the most is in 24 hours.
+        bookBy:
+          type: string
+          format: date-time
+          description: Until when the bank may book the payment after the customer has confirmed it. The bank cuts it to its limit, and expiresAt to it, or ignores it.
     Link:
       type: object
       required: [href]
@@ -1103,6 +1107,8 @@ components:
         transactionStatus: {type: string, enum: [RCVD, PDNG]}
         reason: {$ref: '#/components/schemas/Reason'}
         version: {$ref: '#/components/schemas/Version'}
+        expiresAt: {$ref: '#/components/schemas/Time', description: 'Only with bookBy. From the acceptance on, it equals bookBy.'}
+        bookBy: {$ref: '#/components/schemas/Time', description: Missing if the payment cannot be booked later.}
         _links: {$ref: '#/components/schemas/Links'}
       additionalProperties: true
     # A generated Go client takes the first schema of an anyOf that fits, by the alphabet. So this name must come after Details.
@@ -1135,6 +1141,7 @@ components:
         refundedAmount: {$ref: '#/components/schemas/Amount', description: The sum of the refunds that are settled or may still be. It may lag.}
         createdAt: {$ref: '#/components/schemas/Time'}
         expiresAt: {$ref: '#/components/schemas/Time'}
+        bookBy: {$ref: '#/components/schemas/Time', description: Missing if the payment cannot be booked later.}
         changedAt: {$ref: '#/components/schemas/Time'}
         _links: {$ref: '#/components/schemas/Links'}
       additionalProperties: true
@@ -1176,7 +1183,7 @@ components:
       type: object
       required: [type, timestamp, data]
       properties:
-        type: {type: string, enum: [payment.authorised, payment.settled, payment.rejected, payment.cancelled, payment.expired, payment.in_doubt, payment.reversing]}
+        type: {type: string, enum: [payment.accepted, payment.authorised, payment.settled, payment.rejected, payment.cancelled, payment.expired, payment.in_doubt, payment.reversing]}
         timestamp: {$ref: '#/components/schemas/Time'}
         data:
           type: object

@@ -44,6 +44,7 @@ var limitSources = map[string]string{
 	"wait for the password check":                                     "internal/agent passwordWait session shortWait",
 	"wait in the queue of confirmations":                              "internal/agent/config Flag.ConfirmWait cluster QueueWaitMax",
 	"queued confirmations":                                            "cluster QueuedMax internal/sizing lineQueueMax",
+	"accepted payments of one customer":                               "cluster/journal AcceptedMax",
 
 	"creates a second, at one node":                     "frontend/partner Limits.CreatesPerSecond",
 	"reads a second, at one node":                       "frontend/partner Limits.PollsPerSecond",
@@ -51,6 +52,7 @@ var limitSources = map[string]string{
 	"open payments of one partner":                      "cluster/journal Limits.PartnerOpen",
 	"amount of one payment":                             "frontend/money MinorMax",
 	"time for the customer to confirm":                  "frontend/partner expiresAfter expiresMax",
+	"delay until `bookBy`":                              "cluster BookLaterMax",
 	"wait for the outcome of a debit or refund":         "cluster ExpressBudget",
 	"how long an idempotency key is kept, at least":     "cluster IdempotencyKeysKept cluster/journal PaymentsKeptMin",
 	"last day of a mandate":                             "cluster/journal MandateMonthsMax",
