@@ -31,7 +31,7 @@ func TestOutMeansOut_BlockedCustomerGetsNoGrantAndNoSession(t *testing.T) {
 				blocked[who] = true
 				before[who] = s.result.Access.Epoch
 			}
-			if a := s.cmd.GetAuthorise(); a != nil && Epoch(a.SessionEpoch) <= before[CustomerID(a.Customer)] {
+			if a := confirmationIn(s.cmd); a != nil && Epoch(a.SessionEpoch) <= before[CustomerID(a.Customer)] {
 				if s.result.Verdict == Done {
 					t.Fatalf("granted to session %d of customer %d, who was blocked after session %d", a.SessionEpoch, a.Customer, before[CustomerID(a.Customer)])
 				}

@@ -120,4 +120,10 @@ func TestVersions_DependOnTheFieldsThatAreSet(t *testing.T) {
 	f(&command.PutPartner{DebitsPerSecond: 1}, 19, 15)
 	f(&command.PutPartner{Fingerprints: [][]byte{some}, RequireActivation: true}, 19, 19)
 	f(&command.NoticeCampaign{}, 20, 16)
+	f(&command.CreatePayment{BookByMs: 1}, 31, 1)
+	f(&command.ResolveLost{}, 23, 23)
+	f(&command.ResolveLost{UnbookedUntilMs: 1}, 31, 31)
+	for _, body := range []proto.Message{&command.Accept{}, &command.Book{}, &command.CheckBacklog{}, &command.ReleaseBacklog{}, &command.EndUnbooked{}} {
+		f(body, 31, 31)
+	}
 }

@@ -44,7 +44,11 @@ func TestEvents_FollowEveryChangeOfAPayment(t *testing.T) {
 				if c.Kind == KindMandate {
 					return e.Mandate == c.Payment && (e.Action == c.Mandate.String() || e.Action == "consented")
 				}
-				return e.Payment == c.Payment && e.Action == c.To.String() && e.Version == c.Version && e.Kind == c.Kind.String()
+				action := c.To.String()
+				if c.accepts() {
+					action = "accepted"
+				}
+				return e.Payment == c.Payment && e.Action == action && e.Version == c.Version && e.Kind == c.Kind.String()
 			}) {
 				t.Fatalf("%T has the changes %+v and the events %+v", s.cmd.Body, s.changes, events)
 			}

@@ -236,8 +236,8 @@ func TestRule9_GuessesAtCodesByMessageAreClearedOnceNoneIsAwaited(t *testing.T) 
 // proofIn returns what a command is about, and the proof of its customer's consent.
 func proofIn(c *Command) (who uint64, subject []byte, p *command.Proof) {
 	switch b := c.Body.(type) {
-	case *command.Command_Authorise:
-		a := b.Authorise
+	case *command.Command_Authorise, *command.Command_Accept:
+		a := confirmationIn(c)
 		return a.Customer, a.PaymentId, &command.Proof{Factor: a.Factor, Step: a.FactorStep, Credential: a.Credential, SignCount: a.SignCount}
 	case *command.Command_PutPasskey:
 		return b.PutPasskey.Customer, b.PutPasskey.Subject, b.PutPasskey.Proof

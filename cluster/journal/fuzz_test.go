@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"netbank/cluster/journal/command"
 )
 
@@ -295,6 +297,18 @@ func FuzzApply(f *testing.F) {
 	for _, e := range recorded(f, fixtureQueue)[len(recorded(f, fixtureDiffers)):] {
 		f.Add(e.term, e.bytes)
 	}
+	accepted := paymentID(3, morning)
+	for i, body := range []proto.Message{
+		accepting((&bank{now: morning}).consent(paymentID(2, morning), 3)), bookingOf(accepted), checking(restarted), releasingBacklog("ann"),
+		endingUnbooked(morning, accepted), &command.EndUnbooked{}, blocking(1, true),
+	} {
+		batch := &Batch{Version: VersionBacklog, Term: 1, StampMs: int64(morning), Commands: []*Command{wrap(named("backlog", string(rune('a'+i))), body)}}
+		entry, err := batch.MarshalVT()
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(uint64(1), entry)
+	}
 	f.Fuzz(func(t *testing.T, term uint64, contents []byte) {
 		var b Batch
 		if b.UnmarshalVT(contents) != nil {
@@ -304,6 +318,9 @@ func FuzzApply(f *testing.F) {
 		id := bank.create(1)
 		bank.must(Done, bank.consent(id, 1))
 		bank.create(2)
+		order := bank.creation(3)
+		order.BookByMs = int64(bank.now + hour)
+		bank.must(Done, accepting(bank.attempted(order)))
 		before := bank.m.Digest()
 		results, _, err := bank.m.Apply(term, &b, nil, nil)
 		if err != nil {
@@ -356,7 +373,12 @@ func FuzzReadFrom(f *testing.F) {
 	newest := snapshotOf(f, b.m).Bytes()
 	f.Add(newest)
 	f.Add(newest[len(snapshotMagic)+2+4 : len(newest)-36])
-	for _, name := range []string{snapshotCores, snapshotMandates, snapshotStatistics} {
+	guarded := newBank(f, smallLimits())
+	guarded.accepted(100)
+	guarded.must(Done, checking(restarted))
+	withBacklog := snapshotOf(f, guarded.m).Bytes()
+	f.Add(withBacklog[len(snapshotMagic)+2+4 : len(withBacklog)-36])
+	for _, name := range []string{snapshotCores, snapshotMandates, snapshotStatistics, snapshotBacklog} {
 		recorded, err := os.ReadFile(name)
 		if err != nil {
 			f.Fatal(err)
@@ -412,6 +434,7 @@ func exercise(t *testing.T, m *Machine) {
 	m.Contradictions(10)
 	m.Notices(1, 0, 10)
 	m.Expired(stampMax, 100)
+	m.Backlog()
 	m.WatermarkFor(m.Line().Waiting)
 	b := &Batch{Version: Version, Term: 1, StampMs: int64(m.Now())}
 	m.Payments(func(p Payment) bool {

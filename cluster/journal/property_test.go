@@ -2,6 +2,7 @@ package journal
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"netbank/cluster/journal/command"
 
+	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 )
 
@@ -28,9 +30,23 @@ type commandGenerator struct {
 	ids   int                          // payments are drawn from 1 to ids
 	m     *Machine                     // sessions and codes are drawn near the valid ones
 	sent  map[uint64]*command.SendCode // the newest code for each customer
+
+	first          []proto.Message        // what every walk begins with
+	planned        []func() proto.Message // the next commands, which are drawn when their turn comes
+	favoursBacklog bool
 }
 
-const generatedPayments = 6
+const (
+	generatedPayments = 6
+	generatedTOTPMax  = 30_000
+)
+
+func newCommandGenerator(t *rapid.T, m *Machine, ids int) *commandGenerator {
+	return &commandGenerator{
+		t: t, now: morning, term: 1, ids: ids, m: m, sent: map[uint64]*command.SendCode{},
+		first: []proto.Message{partner(1), customer(1, "alice"), customer(2, "bob"), &command.SignIn{Customer: 1}, &command.SignIn{Customer: 2}},
+	}
+}
 
 func smallLimits() Limits {
 	l := DefaultLimits()
@@ -57,15 +73,27 @@ func (c *commandGenerator) command() *Command {
 		return rapid.SampledFrom(c.past).Draw(c.t, "again")
 	}
 	c.count++
-	cmd := wrap(named("command", strconv.Itoa(c.count)), c.body())
+	cmd := wrap(named("command", strconv.Itoa(c.count)), c.next())
 	c.past = append(c.past, cmd)
 	return cmd
+}
+
+func (c *commandGenerator) next() proto.Message {
+	switch {
+	case len(c.planned) > 0 && c.number(0, 9, "interrupt") < 9:
+		draw := c.planned[0]
+		c.planned = c.planned[1:]
+		return draw()
+	case c.favoursBacklog:
+		return c.aroundBacklog()
+	}
+	return c.body().(proto.Message)
 }
 
 func (c *commandGenerator) body() any {
 	n, id := c.payment()
 	who := uint64(c.number(1, 2, "customer"))
-	switch c.number(0, 54, "kind") {
+	switch c.number(0, 58, "kind") {
 	case 0, 1, 2, 3:
 		return c.creation(n, id)
 	case 4:
@@ -134,6 +162,8 @@ func (c *commandGenerator) body() any {
 		return c.reconciliation(id)
 	case 53, 54:
 		return c.atProvider(who)
+	case 55, 56, 57, 58:
+		return c.backlog(id, who)
 	}
 	return c.member()
 }
@@ -185,7 +215,7 @@ func (c *commandGenerator) record() any {
 	return &command.Unlock{Customer: 1}
 }
 
-func (c *commandGenerator) creation(n int, id []byte) any {
+func (c *commandGenerator) creation(n int, id []byte) *command.CreatePayment {
 	b := bank{now: c.now}
 	cmd := b.creation(n)
 	cmd.PaymentId = id
@@ -201,7 +231,7 @@ func (c *commandGenerator) creation(n int, id []byte) any {
 	return cmd
 }
 
-func (c *commandGenerator) consent(id []byte, who uint64) any {
+func (c *commandGenerator) consent(id []byte, who uint64) *command.Authorise {
 	b := bank{now: c.now}
 	a, _ := c.m.Access(CustomerID(who))
 	cmd := b.consent(PaymentID(id), a.TOTPStep+int64(c.number(0, 4, "step")))
@@ -226,7 +256,7 @@ func (c *commandGenerator) consent(id []byte, who uint64) any {
 		cmd.Factor, cmd.FactorStep, cmd.Credential, cmd.SignCount = proof.Factor, proof.Step, proof.Credential, proof.SignCount
 	}
 	if c.number(0, 3, "limit") > 0 {
-		cmd.TotpMaxMinor = 30_000
+		cmd.TotpMaxMinor = generatedTOTPMax
 	}
 	if rapid.Bool().Draw(c.t, "queued") { // also in the future, and too long ago
 		cmd.ClickedMs = int64(c.now) - int64(c.number(-2, 8, "waited"))*int64(minute)
@@ -290,6 +320,7 @@ func (c *commandGenerator) session(who uint64) uint64 {
 // step is a command that was applied alone, with the state before it.
 type step struct {
 	cmd       *Command
+	batch     *Batch
 	batchTerm uint64
 	entryTerm uint64
 	before    map[PaymentID]Payment
@@ -297,6 +328,11 @@ type step struct {
 	result    Result
 	changes   []Change
 	m         *Machine
+}
+
+// confirmationIn returns the confirmation of an Authorise or an Accept, or nil.
+func confirmationIn(c *Command) *command.Authorise {
+	return cmp.Or(c.GetAuthorise(), c.GetAccept().GetConfirmation())
 }
 
 // clicked returns the time as of which the command's session and code count.
@@ -314,9 +350,12 @@ func walk(t *rapid.T, m *Machine, see func(step)) []entry {
 }
 
 func walkFor(t *rapid.T, m *Machine, steps, ids int, see func(step)) []entry {
-	c := &commandGenerator{t: t, now: morning, term: 1, ids: ids, m: m, sent: map[uint64]*command.SendCode{}}
+	return newCommandGenerator(t, m, ids).walk(steps, see)
+}
+
+func (c *commandGenerator) walk(steps int, see func(step)) []entry {
+	t, m, first := c.t, c.m, c.first
 	var log []entry
-	first := []any{partner(1), customer(1, "alice"), customer(2, "bob"), &command.SignIn{Customer: 1}, &command.SignIn{Customer: 2}}
 	for i := range len(first) + steps {
 		var cmd *Command
 		entryTerm := c.term
@@ -351,7 +390,9 @@ func walkFor(t *rapid.T, m *Machine, steps, ids int, see func(step)) []entry {
 			t.Fatal(err)
 		}
 		log = append(log, entry{entryTerm, bytes})
-		s.result, s.changes = results[0], changes
+		s.batch = b
+		s.result = results[0]
+		s.changes = changes
 		if see != nil {
 			see(s)
 		}
@@ -449,7 +490,9 @@ func TestStatusNeverGoesBack_InRandomHistories(t *testing.T) {
 					t.Fatalf("one command changed %v twice", c.Payment)
 				}
 				changed[c.Payment] = true
-				if !slices.Contains(next[c.From], c.To) {
+				entersBacklog := c.accepts() && s.before[c.Payment].Reason == ReasonNone && now[c.Payment].Reason == ReasonAccepted
+				failsInBacklog := s.before[c.Payment].Reason == ReasonAccepted && c.To == StateRejected
+				if !slices.Contains(next[c.From], c.To) && !entersBacklog && !failsInBacklog {
 					t.Fatalf("%v went from %v to %v", c.Payment, c.From, c.To)
 				}
 				if before := s.before[c.Payment]; before.State != c.From || before.Version+1 != c.Version || now[c.Payment].Version != c.Version {
@@ -477,7 +520,9 @@ func TestStatusNeverGoesBack_InRandomHistories(t *testing.T) {
 					t.Fatalf("a payment changed, but no change was reported:\n%+v became\n%+v", p, after)
 				}
 			}
-			if s.result.Verdict != Done && len(s.changes) > 0 {
+			locksFactor := s.cmd.GetAttempt() != nil && s.result.Verdict == Locked
+			mayChange := s.result.Verdict == Done || s.result.Verdict == Rejected || locksFactor
+			if !mayChange && len(s.changes) > 0 {
 				t.Fatalf("the verdict is %v, but there were changes: %v", s.result.Verdict, s.changes)
 			}
 		})
@@ -506,7 +551,7 @@ func TestBoundConsent_GrantsMatchWhatTheCustomerSaw(t *testing.T) {
 	outwaited := 0 // grants whose session has expired in the queue, the rarest kind
 	check := func(t *rapid.T) {
 		walk(t, newSmall(), func(s step) {
-			a := s.cmd.GetAuthorise()
+			a := confirmationIn(s.cmd)
 			if a == nil || s.result.Verdict != Done {
 				return
 			}
@@ -520,7 +565,7 @@ func TestBoundConsent_GrantsMatchWhatTheCustomerSaw(t *testing.T) {
 					t.Fatalf("granted although %s:\n%+v\n%+v\n%+v", what, a, p, who)
 				}
 			}
-			f(p.State == StateReceived, "it was not received")
+			f(p.State == StateReceived && p.Reason == ReasonNone, "it was not received, or was accepted already")
 			f(p.Amount == Money{a.AmountMinor, a.Currency}, "the amount differs")
 			f(p.CreditorAccount == a.CreditorAccount && p.CreditorName == a.CreditorName, "the payee differs")
 			f(p.DebtorAccount == "" || p.DebtorAccount == a.DebtorAccount, "the partner asked for another account")
@@ -531,7 +576,8 @@ func TestBoundConsent_GrantsMatchWhatTheCustomerSaw(t *testing.T) {
 			f(s.clicked()-who.SignedIn < 30*minute && int64(s.clicked()) < a.SessionExpiresMs, "the session was over at the click")
 			f(p.Expires > s.m.Now(), "the payment had expired")
 			f(a.Factor != command.Factor_FACTOR_TOTP || a.FactorStep > who.TOTPStep || a.ClickedMs != 0 && a.FactorStep < who.TOTPStep, "the code was used")
-			f(s.result.Payment.DebtorAccount == a.DebtorAccount && s.result.Payment.Customer == CustomerID(a.Customer), "something else is stored")
+			payer := cmp.Or(s.result.Payment.Customer, s.result.Payment.Acceptance.Customer)
+			f(s.result.Payment.DebtorAccount == a.DebtorAccount && payer == CustomerID(a.Customer), "something else is stored")
 			f(a.Factor != command.Factor_FACTOR_TOTP || s.result.Access.TOTPStep == max(a.FactorStep, who.TOTPStep), "the code is still valid")
 		})
 	}
@@ -555,7 +601,7 @@ func TestOutMeansOut_EndedSessionGetsNoGrant(t *testing.T) {
 			if a := s.cmd.GetAttempt(); a.GetFactor() == command.Factor_FACTOR_TOTP && s.result.Verdict == Locked {
 				end(a.Customer, uint64(s.result.Access.Epoch))
 			}
-			if a := s.cmd.GetAuthorise(); a != nil && s.result.Verdict == Done && a.SessionEpoch <= endedUpTo[a.Customer] {
+			if a := confirmationIn(s.cmd); a != nil && s.result.Verdict == Done && a.SessionEpoch <= endedUpTo[a.Customer] {
 				t.Fatalf("granted to session %d of customer %d, which has ended", a.SessionEpoch, a.Customer)
 			}
 		})
@@ -605,9 +651,11 @@ func TestToldOnceCommitted_ChangesStayInTheOutboxUntilDelivered(t *testing.T) {
 			}
 			for _, c := range s.changes {
 				p, _ := s.m.Payment(c.Payment)
-				if c.From != StateNone && c.From != c.To && p.NotificationURI != "" && !disabled {
+				newState := c.From != StateNone && c.From != c.To
+				announced := newState || c.accepts()
+				if announced && p.NotificationURI != "" && !disabled {
 					last++
-					want[last] = Notice{Sequence: last, Partner: p.Partner, Payment: p.ID, Version: c.Version, State: c.To, Reason: p.Reason, At: s.m.Now()}
+					want[last] = Notice{Sequence: last, Partner: p.Partner, Payment: p.ID, Version: c.Version, State: c.To, Reason: p.Reason.Shown(p.Kind), At: s.m.Now()}
 				}
 			}
 			got := map[uint64]Notice{}
@@ -705,6 +753,7 @@ func consistent(t *rapid.T, m *Machine) {
 	f(len(m.contradictionIndex), len(m.contradictions), "places of contradictions")
 	f(c.Contradictions, open, "open contradictions")
 	histories(t, m)
+	backlogAgrees(t, m)
 	blocks := 0
 	for _, slot := range inOrder(&m.open.cells) {
 		blocks += (int(m.open.cells.at(slot).textBytes) + 59) / 60
@@ -803,6 +852,7 @@ func TestNothingAcknowledgedIsLost_SnapshotAndReplayGiveTheSameState(t *testing.
 			t.Fatalf("expired: %s, want %s", a, b)
 		}
 		histories(t, again)
+		backlogAgrees(t, again)
 		if a, b := unresolved(again), unresolved(m); !slices.Equal(a, b) {
 			t.Fatalf("unresolved: %v, want %v", a, b)
 		}

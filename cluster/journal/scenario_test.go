@@ -178,7 +178,10 @@ func (s *scenario) flush() {
 			batch.Version = max(batch.Version, VersionDiffers)
 		}
 		if KindSince(c) == VersionCores || c.GetBumpEpoch().GetRestored() {
-			batch.Version = VersionCores
+			batch.Version = max(batch.Version, VersionCores)
+		}
+		if VersionOf(c) == VersionBacklog {
+			batch.Version = VersionBacklog
 		}
 	}
 	results, changes, err := s.b.m.Apply(s.entryTerm, batch, nil, nil)
@@ -267,7 +270,13 @@ func (s *scenario) body(verb string, w words) any {
 		return &command.PutKey{Id: uint32(number(0)), Sealed: []byte("sealed")}
 	case "attempt":
 		factor := map[string]command.Factor{"password": command.Factor_FACTOR_PASSWORD, "code": command.Factor_FACTOR_TOTP}[w.at(1)]
-		return &command.Attempt{Customer: number(0), Factor: factor, KnownDevice: w.at(2) == "known"}
+		c := &command.Attempt{Customer: number(0), Factor: factor, KnownDevice: w.at(2) == "known"}
+		if name := w.get("for", ""); name != "" {
+			c.Subject = s.payment(name)
+			c.Node = 1
+			c.Incarnation = 7
+		}
+		return c
 	case "sign-in":
 		return &command.SignIn{Customer: number(0), KnownDevice: w.at(1) == "known"}
 	case "end-session":
@@ -316,6 +325,11 @@ func (s *scenario) body(verb string, w words) any {
 			c.PaymentId = s.payment(w.at(0))
 		}
 		return c
+	case "check-backlog":
+		steps := map[string]command.BacklogCheck{"restarted": restarted, "briefly-down": brieflyDown, "long-down": longDown, "archive-current": archiveCurrent}
+		return checking(steps[w.at(0)])
+	case "release-backlog":
+		return releasingBacklog("ann")
 	case "line":
 		call, err := time.ParseDuration(w.get("call-before", "0s"))
 		if err != nil {
@@ -335,16 +349,24 @@ func (s *scenario) paymentBody(verb string, w words) any {
 		c.IdempotencyKey, c.RequestHash = named("key", w.get("key", w.at(0))), named("request", w.get("request", w.at(0)))
 		c.AmountMinor, c.DebtorAccount = w.number("amount", 12_345), w.get("from", "")
 		c.ExpiresMs = int64(s.b.now) + 60_000*w.number("minutes", 15)
+		if hours := w.number("book-within-hours", 0); hours != 0 {
+			c.BookByMs = int64(s.b.now) + hours*int64(hour)
+		}
 		return c
 	case "cancel":
 		return &command.CancelPayment{PaymentId: id, Partner: uint32(w.number("partner", 1))}
-	case "authorise":
+	case "book":
+		return bookingOf(PaymentID(id))
+	case "authorise", "accept":
 		c := s.b.consent(PaymentID(id), w.number("step", 1))
 		c.Customer = uint64(w.number("customer", 1))
 		c.Node, c.Incarnation = uint32(w.number("node", 1)), uint64(w.number("life", 7))
 		c.SessionEpoch = uint64(w.number("session", 1))
 		c.AmountMinor, c.CreditorName = w.number("amount", 12_345), w.get("payee", c.CreditorName)
 		c.DebtorAccount = w.get("from", account(c.Customer))
+		if verb == "accept" {
+			return accepting(c)
+		}
 		return c
 	case "not-sent":
 		return &command.NotSent{PaymentId: id, Node: uint32(w.number("node", 1)), Incarnation: uint64(w.number("life", 7))}
@@ -402,7 +424,7 @@ func (s *scenario) question(verb string, w words) bool {
 		if p, ok := m.Payment(PaymentID(s.payment(w.at(0)))); !ok {
 			fmt.Fprintf(&s.out, "%s: none\n", w.at(0))
 		} else {
-			fmt.Fprintf(&s.out, "%s, %s, version %d, field 7 %s, 11 %06d, 37 %s, sent by node %d life %d\n", s.standing(p), p.State.Code(), p.Version,
+			fmt.Fprintf(&s.out, "%s, %s, version %d, field 7 %s, 11 %06d, 37 %s, sent by node %d life %d\n", s.standing(p), p.State.CodeWith(p.Reason), p.Version,
 				p.Wire.Transmission, p.Wire.STAN, p.Wire.RRN, p.Executor.Node, p.Executor.Incarnation)
 		}
 	case "access":
@@ -410,7 +432,11 @@ func (s *scenario) question(verb string, w words) bool {
 		fmt.Fprintf(&s.out, "%v %s, last code %d\n", ok, s.signing(a), a.TOTPStep)
 	case "outbox":
 		for _, n := range m.Notices(PartnerID(number), 0, 100) {
-			fmt.Fprintf(&s.out, "%d: %s is %v, version %d\n", n.Sequence, s.name(n.Payment), n.State, n.Version)
+			state := n.State.String()
+			if n.Reason == ReasonAccepted {
+				state = n.Reason.String()
+			}
+			fmt.Fprintf(&s.out, "%d: %s is %s, version %d\n", n.Sequence, s.name(n.Payment), state, n.Version)
 		}
 	case "unresolved":
 		m.Unresolved(func(o Open) bool {
