@@ -45,6 +45,9 @@ func (c *commandGenerator) acceptance(who uint64) proto.Message {
 			if c.number(0, 4, "any consent") == 4 {
 				confirmation = c.consent(id, who)
 			}
+			if c.number(0, 4, "seat") == 4 { // it overtakes the backlog, and uses up its limits
+				return confirmation
+			}
 			return accepting(confirmation)
 		},
 	}
@@ -88,6 +91,9 @@ func (c *commandGenerator) aroundBacklog() proto.Message {
 			done.Sequences = append(done.Sequences, n.Sequence)
 		}
 		return done
+	case kind == 18:
+		accepted := c.acceptedOr(id)
+		return c.consent(accepted[:], who)
 	}
 	return c.body().(proto.Message)
 }
@@ -195,8 +201,8 @@ type backlogModel struct {
 	ends          map[string]int // how often payments have left the backlog, by status
 }
 
-// bankDayMax is the bank's limit for a day in these histories: four payments.
-const bankDayMax = 4 * 12_345
+// bankDayMax is the bank's limit for a day in these histories: three payments.
+const bankDayMax = 3 * 12_345
 
 func (b *backlogModel) see(s step) {
 	if c := confirmationIn(s.cmd); c != nil && s.result.Verdict == Done {
