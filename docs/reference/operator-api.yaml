@@ -545,7 +545,7 @@ paths:
         - {name: since, in: query, description: "Leave out earlier payments.", schema: {type: string, format: date-time}}
         - {name: until, in: query, description: "Leave out the payments from this time on.", schema: {type: string, format: date-time}}
         - {name: earlierOpen, in: query, description: "Include the payments from before `since` that have not ended.", schema: {type: string, enum: ['1', '0', 'true', 'false']}}
-        - {name: leftInDoubt, in: query, description: "Begin with the payments that a restore has left in doubt, in the state in-doubt. A lost one has partner 0, and an amount only if it has one booking.", schema: {type: string, enum: ['1', '0', 'true', 'false']}}
+        - {name: leftInDoubt, in: query, description: "Begin with the payments that a restore or restart has left in doubt, in the state in-doubt. A lost one has partner 0, and an amount only if it has one booking.", schema: {type: string, enum: ['1', '0', 'true', 'false']}}
         - {name: kind, in: query, description: "Only these kinds.", schema: {type: array, items: {type: string, enum: [redirect, debit, refund]}}}
       responses:
         '200': {description: "The payments.", content: {application/x-ndjson: {schema: {type: string}}}}
@@ -558,7 +558,7 @@ paths:
     post:
       operationId: resolvePayment
       summary: End a payment that is in doubt or being reversed, by an operator's decision. Partner and customer are told. No money is moved.
-      description: With `approval`, and always while approval is on, the decision waits for a second operator for an hour, in the place of an earlier one about the payment. Sentences of the effect that begin with "Warning" name a risk of a wrong outcome. After a hold, `unbooked` stands for up to 1,000 payments that were open at the restore, and that no file has booked.
+      description: With `approval`, and always while approval is on, the decision waits for a second operator for an hour, in the place of an earlier one about the payment. Sentences of the effect that begin with "Warning" name a risk of a wrong outcome. Unless debits are held, `unbooked` stands for all open payments that a restore or restart has left in doubt, and that no file has booked. The first 1,000 end at once, and the others shortly after.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: &decision {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/ResolveRequest'}}}}
       responses: &decided
@@ -732,7 +732,7 @@ paths:
   /api/v1/in-doubt:
     get:
       operationId: inDoubt
-      summary: The payments that are in doubt or being reversed. Those with a decision that waits for approval come first, then the oldest 200. Those that a restore has left in doubt fill up these 200.
+      summary: The payments that are in doubt or being reversed. Those with a decision that waits for approval come first, then the oldest 200. Those that a restore or restart has left in doubt fill up these 200.
       parameters: [{name: payment, in: query, description: "List only this payment, if it is in doubt or being reversed.", schema: {type: string}}]
       responses:
         '200':
@@ -790,6 +790,22 @@ paths:
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409': {description: "Nothing was changed: there is no hold, or not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/Unknown'}
+  /api/v1/backlog/release:
+    post:
+      operationId: releaseBacklog
+      summary: Let the accepted payments be booked that are held after all coordinators were down. The caller vouches that these are the bank's newest disks, and that no other copy has run since. It waits for a second operator while that rule is on.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/ReleaseRequest'}}}}
+      responses:
+        '200': {description: "Done; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {description: "Nothing was changed: no backlog is held, or not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '500': {$ref: '#/components/responses/Failed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/Unknown'}
@@ -997,8 +1013,8 @@ paths:
       parameters:
         - {name: order, in: query, description: "The shop's order number (endToEndIdentification), in capital or small letters.", schema: {type: string}}
         - {name: rrn, in: query, description: "The core's reference: field 37 of the request or of the answer.", schema: {type: string}}
-        - {name: customer, in: query, description: "A user name. Finds the payments, debits and refunds that were granted, about 20 at a time.", schema: {type: string}}
-        - {name: day, in: query, description: "Only payments created on this day in the bank's time zone; for a customer, those granted on it.", schema: {type: string, format: date}}
+        - {name: customer, in: query, description: "A user name. Finds the payments in the backlog, and the payments, debits and refunds that were granted, about 20 at a time.", schema: {type: string}}
+        - {name: day, in: query, description: "Only payments created on this day in the bank's time zone; for a customer, those granted on it, or accepted on it and still waiting.", schema: {type: string, format: date}}
         - {name: next, in: query, description: "`next` of the previous answer of the same search.", schema: {type: string}}
       responses:
         '200': {description: "The payments, which may be none.", content: {application/json: {schema: {$ref: '#/components/schemas/Found'}}}}
@@ -1252,15 +1268,16 @@ components:
         amount: {type: string, description: "With its currency, as the page shows it."}
         uncertain: {type: boolean, description: "It is not known whether the customer was charged."}
         state: {type: string}
-        transactionStatus: {type: string, enum: [RCVD, ACSP, ACSC, RJCT, CANC, PDNG]}
+        transactionStatus: {type: string, enum: [RCVD, ACCP, ACSP, ACSC, RJCT, CANC, PDNG]}
         responseCode: {type: string, description: "What the core's last answer means, as a response code of ISO 8583:1987."}
         debitCode: {type: string, description: "The core's own code in answer to the debit. Missing, like the next two, if there was none or responseCode says it all."}
         inquiryCode: {type: string, description: "The same for the last inquiry."}
         reversalCode: {type: string, description: "The same for the last reversal."}
         created: {type: string, format: date-time}
-        granted: {type: string, format: date-time, description: "When the customer confirmed it."}
+        accepted: {type: string, format: date-time, description: "When its confirmation was accepted for a later booking."}
+        granted: {type: string, format: date-time, description: "When it was let into the core. Without accepted, that is when the customer confirmed it."}
         changed: {type: string, format: date-time}
-        expires: {type: string, format: date-time, description: "For a payment that has not been confirmed."}
+        expires: {type: string, format: date-time, description: "For a payment that has not been granted."}
         tell: *words
         kind: {type: string, enum: [redirect, debit, refund, mandate], description: "With mandate, the reference is about a mandate or the request for one, and the fields of a payment are missing."}
         mandate: {$ref: '#/components/schemas/Mandate', description: "The mandate that was looked up, or that of a debit while it is kept."}
@@ -1410,7 +1427,7 @@ components:
         payee: {type: string}
         amount: {type: string, description: "With its currency."}
         state: {type: string}
-        transactionStatus: {type: string, enum: [RCVD, ACSP, ACSC, RJCT, CANC, PDNG]}
+        transactionStatus: {type: string, enum: [RCVD, ACCP, ACSP, ACSC, RJCT, CANC, PDNG]}
         endToEndIdentification: {type: string}
         rrn: {type: string}
         created: {type: string, format: date-time}
@@ -1503,7 +1520,7 @@ components:
       additionalProperties: false
       required: [verb, dryRun, effect]
       properties:
-        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, limits, reset-factors, close-disagreement, release-hold, block, unblock, recover, reset-code, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, import-mandates, allow-widening, remove-customer, readmit-customer, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
+        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, limits, reset-factors, close-disagreement, release-hold, release-backlog, block, unblock, recover, reset-code, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, import-mandates, allow-widening, remove-customer, readmit-customer, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
         dryRun: {type: boolean}
         effect: {type: array, items: {type: string}, description: "What happens, in sentences."}
         recovery:
@@ -1941,6 +1958,7 @@ components:
         now: {type: string, format: date-time, description: "The journal's time."}
         clockAheadMs: {type: integer, description: "Add it to a time of the journal to get the time of day."}
         restored: {type: boolean, description: "The bank was restored lately, and takes covers, keysOnly and sent."}
+        leftInDoubt: {type: boolean, description: "Some payments await a file, also without a restore. The node then takes keysOnly and sent too."}
         gapFromMs: {type: integer, description: "The journal's time at which the gap of a hold begins. Missing: there is no hold."}
         awaited:
           type: object
@@ -1990,8 +2008,8 @@ components:
               said: {type: string, enum: [debited, other-debit, debited-twice, refunded, other-refund, refunded-twice, refund-debited, reversed, declined, missing]}
               debitedMinor: {type: integer, minimum: 0, description: "What the core has taken, or returned as a refund; not with the last three words."}
               currency: {type: string, pattern: '^[A-Z]{3}$'}
-        conclusive: {type: boolean, description: "The file was read without warnings, so its lines can end what a restore has left in doubt, and close disagreements."}
-        agreed: {type: array, maxItems: 10000, items: *difference, description: "Lines that contradict nothing, about payments that an earlier file has lacked or a restore has left in doubt."}
+        conclusive: {type: boolean, description: "The file was read without warnings, so its lines can end what a restore or restart has left in doubt, and close disagreements."}
+        agreed: {type: array, maxItems: 10000, items: *difference, description: "Lines that contradict nothing, about payments that an earlier file has lacked or a restore or restart has left in doubt."}
         further: {type: integer, minimum: 0, description: "How many more differences there are."}
         reason: {type: string, maxLength: 200}
     Reconciled:
@@ -2091,13 +2109,15 @@ components:
         originalId: {type: string, format: uuid, description: "Of a refund: the payment that it returns."}
         partner: {type: integer}
         state: {type: string, enum: [received, authorised, settled, rejected, cancelled, expired, in-doubt, reversing]}
-        transactionStatus: {type: string, enum: [RCVD, ACSP, ACSC, RJCT, CANC, PDNG]}
+        transactionStatus: {type: string, enum: [RCVD, ACCP, ACSP, ACSC, RJCT, CANC, PDNG]}
         reason: {type: string}
         version: {type: integer}
         minor: {type: integer}
         currency: {type: string}
         refundedMinor: {type: integer, description: "The sum of its refunds that are settled or may still be."}
         createdMs: {type: integer}
+        bookByMs: {type: integer, description: "Until when it may be granted once it is accepted. Missing: it cannot be accepted."}
+        acceptedMs: {type: integer, description: "When its confirmation was accepted for a later booking."}
         grantedMs: {type: integer, description: "Missing: it was never granted, so the core has not seen it."}
         changedMs: {type: integer}
         rrn: {type: string, description: "Field 37."}
@@ -2866,8 +2886,18 @@ components:
         stalled: {type: boolean}
         open: {type: integer, description: "Payments not yet final."}
         inDoubt: {type: integer}
-        leftInDoubt: {type: integer, description: "Those of inDoubt that a restore has left, about which the core is not asked."}
+        leftInDoubt: {type: integer, description: "Those of inDoubt that a restore or restart has left, about which the core is not asked."}
         outbox: {type: integer, description: "Notifications not yet delivered."}
+        backlog:
+          type: object
+          description: "The accepted payments that wait to be booked. Missing if there are none, unless the archive keeps confirmations from being accepted."
+          additionalProperties: false
+          required: [length, oldestSeconds]
+          properties:
+            length: {type: integer}
+            oldestSeconds: {type: integer, description: "Since the earliest acceptance."}
+            stop: {type: string, enum: [held, unchecked, archive, clock, closed, core], description: "Why it does not move. The seconds in which a new leader checks the archive are left out. Without the leader's figures, only held is known."}
+            paused: {type: array, items: {type: integer}, description: "The partners whose payments are tried singly, because the core has approved none of their last ones."}
         outboxLagSeconds: {type: integer, description: "How long the oldest webhook has waited at the leader for its first attempt. Missing: less than a second."}
         disagreements: {type: integer, description: "Answers of the core that contradict a payment's final state and that no operator has closed."}
         restored: {type: string, format: date-time, description: "The bank is restored, not reconciled; this is the time of the backup. Debits and refunds are held."}

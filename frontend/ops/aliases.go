@@ -53,6 +53,7 @@ type (
 	CloseManyRequest      = api.CloseManyRequest
 	Coverage              = api.Coverage
 	Hold                  = api.Hold
+	BacklogStatus         = api.BacklogStatus
 	LeftInDoubt           = api.LeftInDoubt
 	ReleaseRequest        = api.ReleaseRequest
 	Awaited               = api.Awaited

@@ -27,6 +27,8 @@ func (p *port) previewApproval(r *http.Request, q *journal.Request) (effect sent
 		effect, err = p.previewWidening(q.Number, body.AllowWidening)
 	case *command.Command_ReleaseHold:
 		effect, err = p.previewRelease()
+	case *command.Command_ReleaseBacklog:
+		effect, err = p.previewBacklogRelease()
 	case *command.Command_ResolveLost:
 		effect, err = p.previewLost(body.ResolveLost)
 	case *command.Command_PutPolicy:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"netbank/cluster/journal"
@@ -167,7 +168,7 @@ func (p *port) prepareBlock(r *http.Request, c *command.BlockCustomer, customer 
 	switch list := p.blocksOf(id, summary); {
 	case c.On:
 		effect, c.Beside, err = list.add(c.Operator, c.Reason)
-		return append(sentences{phrase.New("effect.block", "customer", id), phrase.New("effect.block-debits")}, effect...), err
+		return slices.Concat(sentences{phrase.New("effect.block", "customer", id), phrase.New("effect.block-debits")}, p.stoppedOfCustomer(id), effect), err
 	case len(list.Blocks) == 0:
 		effect = sentences{phrase.New("effect.not-blocked", "customer", id)}
 	default:

@@ -120,13 +120,11 @@ func (p *port) resetFactors(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
+	effect := sentences{phrase.New("effect.reset-factors", "customer", customer.ID, "n", len(customer.Passkeys)), phrase.New("effect.factors-stay")}
 	reset := &command.ResetFactors{Customer: uint64(customer.ID), Reason: reason, Operator: caller(r)}
 	p.perform(w, r, action{
 		name: journal.VerbReset, reason: reason, attributes: []any{"customer", customer.ID}, selfAudited: true, concurrent: true, idempotent: true,
-		preview: says(
-			phrase.New("effect.reset-factors", "customer", customer.ID, "n", len(customer.Passkeys)),
-			phrase.New("effect.factors-stay"),
-		),
+		preview:  says(append(effect, p.stoppedOfCustomer(customer.ID)...)...),
 		command:  &journal.Command{Body: &command.Command_ResetFactors{ResetFactors: reset}},
 		refusals: customerRefusals,
 	})

@@ -158,7 +158,7 @@ func (p *port) approveRecovery(c *command.RecoverCustomer) (effect sentences, ap
 	return effect, func() { p.tellPhone(&customer, journal.Credentials(c.Replaces), true) }, err
 }
 
-// previewRecovery says what the command would do now, with or without a list of the passkeys and mandates that it ends.
+// previewRecovery says what the command would do now, with or without a list of the payments, passkeys and mandates that it ends.
 func (p *port) previewRecovery(c *command.RecoverCustomer, customer *journal.Customer, list bool) (sentences, error) {
 	mandates, err := p.mandatesOf(customer.ID)
 	var block journal.Block
@@ -171,6 +171,9 @@ func (p *port) previewRecovery(c *command.RecoverCustomer, customer *journal.Cus
 	effect := sentences{phrase.New("effect.recover", "customer", customer.ID, "username", customer.Username)}
 	if c.ByProvider {
 		effect = sentences{phrase.New("effect.recover-provider", "customer", customer.ID, "username", customer.Username)}
+	}
+	if list {
+		effect = append(effect, p.stoppedOfCustomer(customer.ID)...)
 	}
 	for _, k := range customer.Passkeys {
 		if list {

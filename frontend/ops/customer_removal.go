@@ -46,6 +46,7 @@ func (p *port) previewRemoval(customer *journal.Customer) (sentences, error) {
 		return nil, err
 	}
 	effect := sentences{phrase.New("effect.remove-customer", "customer", customer.ID, "username", customer.Username)}
+	effect = append(effect, p.stoppedOfCustomer(customer.ID)...)
 	for _, m := range mandates.Mandates {
 		effect = append(effect, mandateRevoked(&m))
 	}

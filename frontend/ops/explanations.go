@@ -42,6 +42,9 @@ func meaningOf(c *Case) *phrase.Phrase {
 		return phrase.New("provider-refused-because", "cause", c.Cause)
 	}
 	usual := explain("meaning", c.Code)
+	if accepted := meaningOfAccepted(c, usual); accepted != nil {
+		return accepted
+	}
 	if queued := c.State == journal.StateReceived.String() && c.Uncertain; queued && (usual == nil || c.Code == c.State) {
 		return explain("meaning", "confirmation-queued")
 	}
@@ -60,6 +63,19 @@ func meaningOf(c *Case) *phrase.Phrase {
 		return phrase.New("declined-because", "meaning", explain("meaning", "declined"), "why", why, "code", cmp.Or(c.InquiryCode, c.DebitCode, c.ResponseCode))
 	}
 	return cmp.Or(usual, explain("meaning", c.State))
+}
+
+// meaningOfAccepted returns nil unless a payment was accepted and not granted, and the usual words would be wrong for that.
+func meaningOfAccepted(c *Case, usual *phrase.Phrase) *phrase.Phrase {
+	switch {
+	case c.Accepted.IsZero() || !c.Granted.IsZero():
+		return nil
+	case c.State != journal.StateReceived.String():
+		return explain("accepted-meaning", c.Code)
+	case usual == nil:
+		return explain("meaning", journal.ReasonAccepted.String())
+	}
+	return usual
 }
 
 // paymentCode reports whether the pages of a consent have a code too, but its explanation is about a payment.

@@ -126,20 +126,27 @@ func (p *port) releaseHold(w http.ResponseWriter, r *http.Request) {
 		name: journal.VerbRelease, reason: in.Reason, selfAudited: true, concurrent: true, approval: !in.Alone,
 		preview: func(*Members) (sentences, error) {
 			effect, err := p.previewRelease()
-			switch o := p.ownOperators(); {
-			case err != nil:
-			case in.Alone && !o.Alone(caller(r)):
-				err = errNotAlone
-			case in.Alone:
-				effect = append(effect, phrase.Warning(phrase.New("effect.release-alone")))
-			case o.Rule == journal.ApprovalOn:
-				effect = append(effect, phrase.New("effect.release-if-alone"))
+			if err != nil {
+				return nil, err
 			}
-			return effect, err
+			return p.withAlone(effect, r, in.Alone, phrase.New("effect.release-if-alone"))
 		},
 		command:  &journal.Command{Body: &command.Command_ReleaseHold{ReleaseHold: &command.ReleaseHold{Reason: in.Reason, Operator: caller(r), Alone: in.Alone}}},
 		refusals: refusals{journal.NotFound: errNoHold, journal.NotAllowed: errNotAlone},
 	})
+}
+
+// withAlone adds to the effect of a release that no second operator checks it, or else the hint how to do without one.
+func (p *port) withAlone(effect sentences, r *http.Request, alone bool, hint *phrase.Phrase) (sentences, error) {
+	switch o := p.ownOperators(); {
+	case alone && !o.Alone(caller(r)):
+		return nil, errNotAlone
+	case alone:
+		return append(effect, phrase.Warning(phrase.New("effect.release-alone"))), nil
+	case o.Rule == journal.ApprovalOn:
+		return append(effect, hint), nil
+	}
+	return effect, nil
 }
 
 func (p *port) previewRelease() (effect sentences, err error) {

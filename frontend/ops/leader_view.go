@@ -72,6 +72,7 @@ func (s *nodeStatus) adopt(theirs *Status) {
 	s.CutOff = slices.DeleteFunc(theirs.CutOff, func(node uint32) bool { return node == s.Node })
 	s.NoLimits, s.ReferenceRange, s.OutboxLagSeconds = theirs.NoLimits, theirs.ReferenceRange, theirs.OutboxLagSeconds
 	s.LimitReason = theirs.LimitReason
+	s.Backlog = theirs.Backlog
 	s.NoImportApproval = theirs.NoImportApproval
 	s.NoNewRecordApproval = theirs.NoNewRecordApproval
 	if theirs.Upgrade != nil {

@@ -12,7 +12,7 @@ import (
 	"netbank/frontend/ops/internal/api"
 )
 
-// unbooked stands in the place of a payment for those that were open at a restore, and that no file has booked.
+// unbooked stands in the place of a payment for those that a restore or a restart has left open, and that no file has booked.
 const unbooked = "unbooked"
 
 // leftInDoubt lists the first DifferencesMax payments that restores have left in doubt.
@@ -147,14 +147,68 @@ func (p *port) selectUnbooked(c *command.ResolveLost) error {
 	}
 	return p.view(func(m *journal.Machine) {
 		for d := range m.Doubts {
-			if !d.Open || len(c.PaymentIds) == journal.ResolveLostMax {
-				break
-			}
-			if d.Booking == nil {
+			switch {
+			case !d.Open:
+				return
+			case d.Booking != nil:
+			case len(c.PaymentIds) == journal.ResolveLostMax: // the leader ends the others afterwards
+				c.UnbookedUntilMs = int64(m.Now())
+				return
+			default:
 				c.PaymentIds = append(c.PaymentIds, d.ID[:])
 			}
 		}
 	})
+}
+
+// previewUnbooked counts the payments that a decision ends without a booking. No hold makes operators reconcile the accepted
+// ones that a restart has left in doubt, so it also warns of those that no file can have named.
+func (p *port) previewUnbooked(c *command.ResolveLost) (effect sentences) {
+	ids, reconciled := p.unbookedCandidates(c)
+	all := 0
+	unreconciled := 0
+	for some := range slices.Chunk(ids, journal.ResolveLostMax) { // no entry is applied during a view
+		_ = p.view(func(m *journal.Machine) {
+			for _, id := range some {
+				q, _ := m.Payment(id)
+				if c.UnbookedUntilMs != 0 && q.Changed > journal.Millis(c.UnbookedUntilMs) {
+					continue
+				}
+				all++
+				if q.Acceptance.At != 0 && q.Changed > reconciled {
+					unreconciled++
+				}
+			}
+		})
+	}
+	effect = sentences{phrase.Warning(phrase.New("effect.lost-unbooked", "n", all))}
+	if unreconciled > 0 && !c.Paid {
+		effect = append(effect, phrase.Warning(phrase.New("effect.unreconciled", "n", unreconciled)))
+	}
+	return effect
+}
+
+// unbookedCandidates returns the payments that a decision may end, and the time of the last reconciliation in the audit log.
+func (p *port) unbookedCandidates(c *command.ResolveLost) (ids []journal.PaymentID, reconciled journal.Millis) {
+	_ = p.view(func(m *journal.Machine) { // previewLost has had a view
+		for _, act := range m.Acts(journal.DefaultLimits().Acts) {
+			if act.Verb == journal.VerbReconcile {
+				reconciled = act.At
+			}
+		}
+		if c.UnbookedUntilMs == 0 {
+			for _, id := range c.PaymentIds {
+				ids = append(ids, journal.PaymentID(id))
+			}
+			return
+		}
+		for d := range m.Doubts {
+			if d.Open && d.Booking == nil {
+				ids = append(ids, d.ID)
+			}
+		}
+	})
+	return ids, reconciled
 }
 
 // unidentifiedDebit returns the reference of a debit for which no file has named a payment, or "".
@@ -198,7 +252,7 @@ func (p *port) previewLost(c *command.ResolveLost) (effect sentences, err error)
 	switch b, decision := d.Booking, phrase.Word("decision", kind+outcomeWord(c.Paid)); {
 	case d.Version != 0:
 	case b == nil:
-		effect = sentences{phrase.Warning(phrase.New("effect.lost-unbooked", "n", len(c.PaymentIds))), decision}
+		effect = append(p.previewUnbooked(c), decision)
 	default:
 		said, amount := phrase.Word("word.said", b.Said), api.AmountText(b.DebitedMinor, b.Currency)
 		effect = sentences{phrase.New("effect.lost-booked", "payment", d.ID, "said", said, "amount", amount), decision}

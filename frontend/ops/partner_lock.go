@@ -65,6 +65,7 @@ func (p *port) lockPartner(on bool) http.HandlerFunc {
 func (p *port) prepareLock(_ *http.Request, lock *command.LockPartner, partner *journal.Partner) (effect sentences, err error) {
 	effect, lock.Beside, err = p.locksOf(partner).add(lock.Operator, lock.Reason)
 	effect = append(sentences{phrase.New("effect.lock-partner", "partner", partner.ID, "name", strconv.Quote(partner.Name)), phrase.New("effect.lock-keeps")}, effect...)
+	effect = append(effect, p.stoppedOfPartner(partner.ID)...)
 	if p.Plans == nil {
 		return effect, err
 	}
@@ -130,6 +131,9 @@ func (p *port) withLock(c *Case, meaning *phrase.Phrase) *phrase.Phrase {
 	}
 	if mandate {
 		c.Tell = lockedMandateWords
+	}
+	if !c.Accepted.IsZero() {
+		return phrase.New("accepted-of-locked", "partner", id)
 	}
 	if ofPage(&c.Explained) {
 		return meaning

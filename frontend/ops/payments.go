@@ -24,6 +24,7 @@ func paymentOf(q *journal.Payment) Payment {
 		Version: q.Version, Minor: q.Amount.Minor, Currency: q.Amount.Currency, Created: int64(q.Created),
 		Granted: int64(q.Granted), Changed: int64(q.Changed), RRN: q.Wire.RRN, STAN: q.Wire.STAN, ResponseCode: q.ResponseCode,
 		Kind: q.Kind.String(), RefundedMinor: q.Refunded, Receipt: q.Receipt, HostReference: q.HostReference,
+		Accepted: int64(q.Acceptance.At), BookBy: int64(q.BookBy),
 	}
 	out.Mandate, out.Original = parentOf(q)
 	return out

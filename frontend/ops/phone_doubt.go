@@ -67,5 +67,9 @@ func (p *port) decidePhone(w http.ResponseWriter, r *http.Request, c *command.Re
 }
 
 func (p *port) previewPhone(c *command.RecoverCustomer, customer *journal.Customer) sentences {
-	return append(sentences{phrase.New("effect.phone-only", "customer", customer.ID, "username", customer.Username)}, p.previewFactors(c, customer)...)
+	effect := sentences{phrase.New("effect.phone-only", "customer", customer.ID, "username", customer.Username)}
+	if c.Replaces != 0 {
+		effect = append(effect, p.stoppedOfCustomer(customer.ID)...)
+	}
+	return append(effect, p.previewFactors(c, customer)...)
 }

@@ -46,6 +46,7 @@ func (p *port) reconciliationBasis(w http.ResponseWriter, r *http.Request) {
 	}
 	basis := ReconciliationBasis{Now: timeOf(p.Bank.Now()), ClockAheadMs: p.Bank.Status().Clock.Deviation.Milliseconds(), PrunedReference: p.Records.PrunedReference()}
 	basis.Restored, basis.GapFromMs, basis.Reopens = p.restoredLately(), int64(p.Bank.Status().Counts.Restored), true
+	basis.LeftInDoubt = p.Bank.Status().Counts.LeftInDoubt > 0
 	_ = p.view(func(m *journal.Machine) { basis.Awaited = awaitedBy(m) }) // a Bank without View awaits nothing
 	if p.Archive != nil {
 		basis.ReceiptsKeptMs = int64(p.Archive.Retention().Receipts)
@@ -217,7 +218,8 @@ func (p *port) refutes(in *ReconciliationRequest, c *journal.Contradiction) bool
 }
 
 func (p *port) commitReconciliation(r *http.Request, in *ReconciliationRequest, all, fresh []*command.Difference, out *Reconciled) error {
-	if !p.restoredLately() && !in.Conclusive { // otherwise those that are listed already, or do not fit, still block keys and end payments
+	awaitsFiles := p.restoredLately() || p.Bank.Status().Counts.LeftInDoubt > 0
+	if !awaitsFiles && !in.Conclusive { // otherwise those that are listed already, or do not fit, still block keys and end payments
 		all = fresh[:out.New]
 	}
 	if err := p.submitLines(all, in, false); err != nil {

@@ -176,10 +176,12 @@ func (p *port) decide(d *decision, cmd *journal.Command) error {
 
 func notResolvable(p *journal.Payment) error {
 	remedy := phrase.New("remedy.outcome-stands")
-	switch p.State {
-	case journal.StateReceived:
+	switch {
+	case p.InBacklog():
+		return api.Refuse("problem.in-backlog", "time", timeOf(p.BookBy))
+	case p.State == journal.StateReceived:
 		remedy = phrase.New("remedy.not-confirmed")
-	case journal.StateAuthorised:
+	case p.State == journal.StateAuthorised:
 		remedy = phrase.New("remedy.under-way")
 	}
 	return api.Refuse("problem.not-resolvable", "state", phrase.Word("word.state", p.State.String()), "advice", remedy)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -66,6 +67,11 @@ func searchRequestOf(query url.Values, zone *time.Location) (s searchRequest, _ 
 		s.within = cluster.PaymentRange{From: journal.MillisOf(day), To: journal.MillisOf(day.AddDate(0, 0, 1))}
 	}
 	return s, nil
+}
+
+func (s *searchRequest) includes(at journal.Millis) bool {
+	beforeEnd := s.within.To == 0 || at < s.within.To
+	return at >= s.within.From && beforeEnd
 }
 
 func (s *searchRequest) badNext() error {
@@ -141,7 +147,8 @@ func (p *port) searchJournal(s *searchRequest, found *Found) error {
 	return err
 }
 
-// searchHistory lists what My payments shows: the payments, debits and refunds that were granted, by the time of their grants.
+// searchHistory lists what My payments shows: the accepted payments, and then the payments, debits and refunds that were granted, by
+// the time of their grants.
 func (p *port) searchHistory(s *searchRequest, found *Found) (_ journal.CustomerID, err error) {
 	var last journal.Payment
 	if s.next != "" {
@@ -153,6 +160,13 @@ func (p *port) searchHistory(s *searchRequest, found *Found) (_ journal.Customer
 	if err != nil {
 		return 0, err
 	}
+	if s.next == "" { // before the history, so that a payment that is granted meanwhile is not missed
+		for _, q := range p.acceptedOf(customer.ID) {
+			if s.includes(q.Acceptance.At) {
+				found.Payments = append(found.Payments, matchOf(&q))
+			}
+		}
+	}
 	for pages := 0; pages < historyPagesMax && len(found.Payments) < cluster.HistoryMax; pages++ {
 		var page []journal.Payment
 		page, err = p.Search.PaymentsOf(customer.ID, last.ID)
@@ -160,8 +174,10 @@ func (p *port) searchHistory(s *searchRequest, found *Found) (_ journal.Customer
 			if last.Granted < s.within.From {
 				return customer.ID, err
 			}
-			if s.within.To == 0 || last.Granted < s.within.To {
-				found.Payments = append(found.Payments, matchOf(&last))
+			if s.includes(last.Granted) {
+				match := matchOf(&last)
+				found.Payments = slices.DeleteFunc(found.Payments, func(m Match) bool { return m.ID == match.ID })
+				found.Payments = append(found.Payments, match)
 			}
 		}
 		if len(page) < cluster.HistoryMax {

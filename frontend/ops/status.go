@@ -192,6 +192,7 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 	}
 	out.scheduleAdvice, out.closedByPlan = slices.Concat(p.planAdvice(), p.campaignAdvice(), p.lockAdvice()), p.closedByPlan()
 	out.Line = p.lineOf(&s)
+	out.Backlog = p.backlogOf(&s.Backlog)
 	for c := range gate.Class(gate.Classes) {
 		line := ClassStatus{Class: c.String(), Queued: s.Gate.QueuedBy[c], Inside: s.Gate.TakenBy[c], WaitMillis: int(s.Gate.Wait[c].Milliseconds())}
 		if refusal, refused := p.Bank.Refused(c); refused {

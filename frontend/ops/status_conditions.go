@@ -133,6 +133,7 @@ func (s *nodeStatus) adviseState() {
 	if s.clock != nil && !s.Clock.Stopped { // or a check has said it
 		s.advise(s.clock)
 	}
+	s.adviseBacklog()
 	s.advisePayments()
 }
 

@@ -93,6 +93,19 @@ func (r *Report) addDenials(d journal.Denials) {
 	r.Causes = append(r.Causes, Cause{journal.ReasonRiskDenied.String(), journal.GroupBusiness.String(), denied})
 }
 
+// hidePersonalCauses counts as declined the accepted payments that the bank has rejected, as their partner was told: see
+// journal.Reason.Shown. No other redirect payment has these causes once addDenials has run.
+func (r *Report) hidePersonalCauses() {
+	declined := &r.Causes[journal.CauseDeclined].Count
+	for _, cause := range []journal.Cause{journal.CauseOverLimit, journal.CauseBlocked} {
+		personal := &r.Causes[cause].Count
+		declined.Count += personal.Redirect
+		declined.Redirect += personal.Redirect
+		personal.Count -= personal.Redirect
+		personal.Redirect = 0
+	}
+}
+
 func refusalsOf(b *journal.ByChannel) Refusals {
 	sum := b.Sum()
 	all := Refusals{Count: sum.Refusals(), NotCreated: sum.NotCreated}

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"netbank/cluster/journal"
 )
 
 // sections lists the sections in their order. A function returns nil if the report has nothing for it.
@@ -122,8 +124,12 @@ func channels(r *Report, w words) *section {
 func causes(r *Report, w words) *section {
 	t := &table{Caption: w.T("causes.table"), Columns: w.all("cause group all share" + channelColumns)}
 	for _, c := range r.Causes {
+		key := "cause." + c.Cause
+		if r.Partner != nil && c.Cause == journal.CauseDeclined.String() {
+			key = "causes.declined-for-partner"
+		}
 		if n := c.Count.Count; n > 0 {
-			t.addByChannel(c.Count, label(w.T("cause."+c.Cause)), label(w.T("group."+c.Group)), count(n), percent(ratio(n, r.Total.Ended)))
+			t.addByChannel(c.Count, label(w.T(key)), label(w.T("group."+c.Group)), count(n), percent(ratio(n, r.Total.Ended)))
 		}
 	}
 	if len(t.Rows) == 0 {

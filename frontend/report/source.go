@@ -79,6 +79,7 @@ func (s *Source) OfPartner(m Month, id journal.PartnerID) (*Report, error) {
 	r, err := s.report(m, id, &x)
 	if err == nil {
 		r.Partner = &Partner{uint32(id), p.Name}
+		r.hidePersonalCauses()
 	}
 	return r, err
 }

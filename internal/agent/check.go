@@ -70,6 +70,9 @@ func Check(ctx context.Context, c config.Config) []Finding {
 	for _, note := range c.SafeguardsOff() {
 		k.add(SeverityNote, "%s", note)
 	}
+	for _, ignored := range k.bookLaterConditions() {
+		k.add(SeverityWarning, "%s", ignored.Text)
+	}
 	if c.HidesCustomers() {
 		k.add(SeverityWarning, "%s", config.HiddenCustomers)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
 	"netbank/internal/agent/config"
@@ -20,7 +21,7 @@ func (a *Agent) conditions() []health.Condition {
 		a.config.Log.Conditions(), a.refusedSecretConditions(), a.nameServerConditions(), a.identity.Load().Conditions(),
 		coreConditions(a.link), riskConditions(a.risk.Load()), a.sheddingConditions(), a.contentionConditions(), a.selfTestConditions(), proxyConditions(a.arrivals.listeners),
 		a.standbyConditions(), a.joinTokenConditions(), a.approvalConditions(), a.referenceRangeConditions(), a.driftConditions(),
-		a.journalConditions(), a.clockConditions(), a.missingProviderConditions(),
+		a.journalConditions(), a.clockConditions(), a.missingProviderConditions(), a.bookLaterConditions(),
 	)
 }
 
@@ -84,6 +85,15 @@ func (a *Agent) referenceRangeConditions() []health.Condition {
 		return []health.Condition{health.New("node.reference-range-lower", "want", want, "now", now)}
 	}
 	return nil
+}
+
+// bookLaterConditions says that --book-later is not in force. Workers do not read it, and a drill never has an archive.
+func (a *Agent) bookLaterConditions() []health.Condition {
+	c := &a.config
+	if c.BookLater == c.BookLaterInForce() || c.Role == peer.Worker.String() || c.Drill {
+		return nil
+	}
+	return []health.Condition{health.New("node.book-later-ignored")}
 }
 
 // missingProviderConditions says that some customers cannot sign in at this node. A worker has no journal to tell it, but its

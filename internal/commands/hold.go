@@ -50,7 +50,7 @@ func (t *terminal) printLeftInDoubt(all []ops.LeftInDoubt) {
 		}
 		found.List = append(found.List, f)
 	}
-	t.findings(&found, `Left in doubt by a restore (see "netbank payments resolve --help")`)
+	t.findings(&found, `Left in doubt by a restore or restart (see "netbank payments resolve --help")`)
 }
 
 func (t *terminal) printHold(h *ops.Hold) {
@@ -80,15 +80,20 @@ func periodsText(all ...ops.Period) string {
 	return strings.Join(texts, ", ")
 }
 
-type holdRelease struct {
+// releaseCommand is a change that the bank's last operator can make alone.
+type releaseCommand struct {
 	changeCommand
 	Alone bool `help:"Do without a second operator, because nobody else has a personal token with the role operator. It is audited."`
 }
 
-// Run ends the hold.
-func (c *holdRelease) Run(t *terminal) error {
-	return c.change(t, "/api/v1/hold/release", ops.ReleaseRequest{Reason: c.Reason, Alone: c.Alone}, nil)
+func (c *releaseCommand) release(t *terminal, path string) error {
+	return c.change(t, path, ops.ReleaseRequest{Reason: c.Reason, Alone: c.Alone}, nil)
 }
+
+type holdRelease struct{ releaseCommand }
+
+// Run ends the hold.
+func (c *holdRelease) Run(t *terminal) error { return c.release(t, "/api/v1/hold/release") }
 
 // afterRestore adds to a reconciliation what a restored bank needs. It sends the lines beyond those in body ahead of
 // it, so that their keys are blocked although the list has no room for them.
@@ -128,7 +133,7 @@ func comparedInFull(r *reconcile.Report) bool { return r.TooOld == 0 && len(r.Wa
 // printHoldAfter says what a reconciliation has done to the hold.
 func (t *terminal) printHoldAfter(r *reconciliation) {
 	if n := r.Listed.Cleared; n > 0 {
-		t.say("This file has cleared up %s, which a restore had left in doubt or an earlier file had lacked.", plural(n, "payment"))
+		t.say("This file has cleared up %s, which a restore or restart had left in doubt or an earlier file had lacked.", plural(n, "payment"))
 	}
 	if r.EndsInGap {
 		t.say("This file ends before the gap does, so it settles no payment. Reconcile the later files, then this one again, before you close anything.")

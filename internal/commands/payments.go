@@ -31,7 +31,7 @@ func (*payments) Help() string {
 Prints one JSON object per line, oldest first and without account numbers. Its kind is redirect, debit (with mandateId) or refund (with originalId). By
 default it lists all payments that have not ended, and those that were created within the last four days. Standard error says how many there are. If the
 list has come a long way, compare that with "wc -l". Ask a coordinator; workers have no journal.
-Payments that a restore has left in doubt come first; a lost one has neither partner nor mandate.`
+Payments that a restore or restart has left in doubt come first; a lost one has neither partner nor mandate.`
 }
 
 // recentPayments is how far back the list reaches by default.

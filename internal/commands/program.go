@@ -93,6 +93,7 @@ type Program struct {
 	Archive archiveCommand `cmd:"" group:"Recover:" help:"Show how far the archive reaches, and check its parts."`
 	Restore restore        `cmd:"" group:"Recover:" help:"Create a data directory from an archive or a backup."`
 	Hold    holdCommand    `cmd:"" group:"Recover:" help:"Show or end the hold on debits and refunds after a restore."`
+	Backlog backlogCommand `cmd:"" group:"Recover:" help:"Release accepted payments that are held after a restart."`
 
 	HelpAll     cli.HelpAllFlag  `help:"Show also subcommands, examples, exit codes and all flags."`
 	ShowVersion kong.VersionFlag `name:"version" help:"Print the version."`

@@ -50,7 +50,7 @@ func (*reconcileCommand) Help() string {
 
 The file has the columns reference (field 37, or the payment's ID), amount (such as 12.34), currency and state (debited, refunded, reversed or declined).
 Columns with a kind, a direction or a reversal flag are read too. The output names the columns and lines that were left out.
-Differences go to "netbank disagreements", each once. Only payments that a restore has left in doubt can change. Ask a coordinator; workers have no journal.
+Differences go to "netbank disagreements", each once. Only payments that a restore or restart has left in doubt can change. Ask a coordinator; workers have no journal.
 
 Every line is compared. The period says which settled payments must have a line. By default it reaches from the journal's first payment to the file's
 modification time. If more than 20 settled payments without a line come before the file's first debit, or one comes more than 12 hours before it, the
@@ -214,7 +214,7 @@ func (c *reconcileCommand) list(done *reconciliation, period reconcile.Period, b
 	if basis.Awaited != nil {
 		body.Conclusive, body.Agreed = len(done.Warnings) == 0 && !done.EndsInGap, done.Agreed[:min(len(done.Agreed), ops.DifferencesMax)]
 	}
-	if basis.Restored {
+	if basis.Restored || basis.LeftInDoubt {
 		if err := c.afterRestore(&body, period, done.Report); err != nil {
 			return err
 		}

@@ -59,8 +59,8 @@ func (*paymentsResolve) Help() string {
 Ends a payment that is in doubt or being reversed. This cannot be undone: partner and customer are told the outcome. No money is moved, but a reversal
 that is under way may still reach the core. If the core says otherwise later, "netbank disagreements" lists it. Any coordinator can be asked.
 
-"netbank hold show" lists what a restore has left in doubt. Such a payment can be refunded once its payer is known. After the hold, "unbooked" in the
-place of an ID ends up to 1,000 payments that were open at the restore, and that no reconciled file has booked.
+"netbank hold show" lists what a restore, or a restart with a backlog, has left in doubt. Such a payment can be refunded once its payer is known.
+After any hold, "unbooked" in the place of an ID ends all of them that were open and that no reconciled file has booked. Reconcile first.
 
 With --approval, and always if the node requires approval, nothing happens until another operator runs "netbank approvals approve" within an hour.`
 }

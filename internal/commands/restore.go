@@ -43,6 +43,7 @@ type restore struct {
 
 	source    *archiveSource // nil: a backup is restored
 	sealing   *keys.Sealing  // nil: the secrets were not looked at
+	accepted  int            // payments in the backlog of the source
 	heldSince journal.Millis // the start of the gap of an earlier restore whose hold has not ended; 0: none
 	ofDrill   bool           // the source has the mark of a drill, which only a replay shows
 	events    string         // a temporary directory with the events of the replay
@@ -105,6 +106,7 @@ func (r *restore) Run(t *terminal) error {
 	}
 	check := func(m *journal.Machine) error {
 		r.heldSince = m.Counts().Restored
+		r.accepted = m.Backlog().Length
 		return cmp.Or(checkRoot(m), r.refuseDrill(m, backup))
 	}
 	cfg := replica.RestoreConfig{From: backup, Name: r.name(), Dir: r.DataDir, DryRun: true, AcceptClock: r.Accept, Check: check, Logger: cli.Logger(r.Verbose)}
@@ -322,6 +324,9 @@ func (r *restore) describe(out io.Writer, done *replica.Restored) {
 	fmt.Fprintf(out, "%d partners, %d customers, %d finished payments\n", done.Partners, done.Customers, done.Finished)
 	fmt.Fprintf(out, "%d payments with an unknown outcome: the node will ask the core about them\n", done.Unresolved)
 	fmt.Fprintf(out, "%d unconfirmed payments and requests for mandates: they are closed to customers, because they may have been confirmed since\n", done.Cancelled)
+	if r.accepted > 0 {
+		fmt.Fprintf(out, "%d of these were confirmed and waited in the backlog: they are left in doubt, because they may have been booked since\n", r.accepted)
+	}
 	fmt.Fprintln(out, "no workers are started until an operator asks for them, because they would open the bank to customers and partners")
 	if done.NodesAbove > 0 {
 		fmt.Fprintf(out, "node %d is the only member; all others, also workers, must join again with empty data directories, and get numbers above %d\n",

@@ -74,7 +74,7 @@ func (t *terminal) printMatches(all []ops.Match) {
 	fmt.Fprintln(w, "PAYMENT\tCREATED\tKIND\tSTATE\tAMOUNT\tRRN\tORDER\tPAYEE")
 	for i := range all {
 		m := &all[i]
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", m.ID, local(m.Created), m.Kind, m.State, m.Amount, m.RRN, m.Order, m.Payee)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", m.ID, local(m.Created), m.Kind, m.ShownState(), m.Amount, m.RRN, m.Order, m.Payee)
 	}
 	_ = w.Flush()
 }

@@ -101,6 +101,9 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	if v.Role != ops.RoleWorker {
 		t.say("journal   %d open payments, %d of them in doubt; %d webhooks to deliver", v.Open, v.InDoubt, v.Outbox)
 	}
+	if v.Backlog != nil {
+		t.printBacklog(v.Backlog)
+	}
 	if v.OutboxLagSeconds > 0 {
 		t.say("webhooks  %v behind", time.Duration(v.OutboxLagSeconds)*time.Second)
 	}

@@ -84,7 +84,7 @@ func (t *terminal) printWhy(e *ops.Case) {
 	when("answered", e.Shown)
 	if e.Payment != "" {
 		t.say("%-11s %s, %s to %s, partner %d", "payment", e.Payment, e.Amount, e.Payee, e.Partner)
-		t.say("%-11s %s (%s)", "state", e.State, e.Status)
+		t.say("%-11s %s (%s)", "state", e.ShownState(), e.Status)
 		if said := e.CoreSaid(); said != "" {
 			t.say("%-11s %s", "core said", said)
 		}
@@ -97,6 +97,7 @@ func (t *terminal) printWhy(e *ops.Case) {
 	}
 	t.printFacts(e.Facts())
 	when("created", e.Created)
+	when("accepted", e.Accepted)
 	when(strings.ToLower(e.GrantedAs()), e.Granted)
 	when("changed", e.Changed)
 	when("expires", e.Expires)

@@ -63,6 +63,7 @@ var table = []Row{
 	row("reference-range-ignored", Warning, Node, "node.reference-range-lower"),
 	row("reference-range-pending", Note, Node, "node.reference-range-waits"),
 	row("provider-not-configured", Warning, Node, "node.provider-not-configured"),
+	row("book-later-ignored", Warning, Node, "node.book-later-ignored"),
 	row("approval-flag-ignored", Note, Node, "advice.approval-flag"),
 	row("drill", Note, Node, "node.drill"),
 
@@ -95,6 +96,10 @@ var table = []Row{
 	// Payments.
 	row("held", Warning, Cluster, "advice.restored", "advice.restored-held",
 		"hold.next-file", "hold.next-counted-file", "hold.next-close", "hold.next-no-end", "hold.next-release", "hold.next-again"),
+	row("backlog-held", Warning, Cluster, "advice.backlog.held"),
+	row("backlog-needs-archive", Warning, Cluster, "advice.backlog.unchecked", "advice.backlog.archive", "advice.backlog-not-accepting"),
+	row("backlog-stopped", Warning, Cluster, "advice.backlog.core", "advice.backlog.closed", "advice.backlog.clock"),
+	row("backlog-partner-paused", Warning, Cluster, "advice.backlog-paused"),
 	row("in-doubt", Warning, Cluster, "advice.in-doubt"),
 	row("left-in-doubt", Warning, Cluster, "advice.left-in-doubt"),
 	row("unmatched-bookings", Warning, Cluster, "advice.unmatched"),

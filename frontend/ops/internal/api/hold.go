@@ -35,7 +35,7 @@ type LeftInDoubt struct {
 	Lost bool `json:"lost"` // otherwise it was open at the restore
 }
 
-// ReleaseRequest is the body of POST /api/v1/hold/release.
+// ReleaseRequest is the body of POST /api/v1/hold/release and /api/v1/backlog/release.
 type ReleaseRequest struct {
 	Reason string `json:"reason"`
 	Alone  bool   `json:"alone,omitempty"` // the bank has no second operator who could approve it

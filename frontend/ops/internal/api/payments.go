@@ -20,6 +20,8 @@ type Payment struct {
 	Currency     string `json:"currency"`
 	Created      int64  `json:"createdMs"`
 	Granted      int64  `json:"grantedMs,omitempty"`
+	Accepted     int64  `json:"acceptedMs,omitempty"` // when its confirmation was accepted for a later booking
+	BookBy       int64  `json:"bookByMs,omitempty"`
 	Changed      int64  `json:"changedMs"`
 	RRN          string `json:"rrn,omitempty"`
 	STAN         uint32 `json:"stan,omitempty"`
@@ -129,6 +131,8 @@ type ReconciliationBasis struct {
 	ClockAheadMs int64 `json:"clockAheadMs"`
 	// Restored says that the bank was restored lately, and takes the fields of ReconciliationRequest that are about that.
 	Restored bool `json:"restored,omitempty"`
+	// LeftInDoubt says that some payments await a file, also without a restore. The node then takes the same fields.
+	LeftInDoubt bool `json:"leftInDoubt,omitempty"`
 	// GapFromMs is the journal's time at which the gap of a hold begins; missing: there is no hold.
 	GapFromMs int64 `json:"gapFromMs,omitempty"`
 	// PrunedReference is the highest reference of a payment that the journal has dropped; missing: it has dropped none.

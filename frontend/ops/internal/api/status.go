@@ -32,7 +32,7 @@ type Status struct {
 	Stalled       bool          `json:"stalled"`
 	Open          int           `json:"open"`                 // payments not yet final
 	InDoubt       uint64        `json:"inDoubt"`              // in doubt or being reversed
-	LeftInDoubt   uint64        `json:"leftInDoubt,omitzero"` // those of InDoubt that a restore has left, about which the core is not asked
+	LeftInDoubt   uint64        `json:"leftInDoubt,omitzero"` // those of InDoubt that a restore or restart has left, about which the core is not asked
 	Obstacle      string        `json:"obstacle,omitempty"`   // the core's last answer that left a payment in doubt; only on the leader
 	Outbox        int           `json:"outbox"`               // notifications not yet delivered
 	Disagreements int           `json:"disagreements"`        // open ones: answers of the core that contradict a payment's final state
@@ -51,6 +51,8 @@ type Status struct {
 	Storage   *Storage   `json:"storage,omitempty"`   // missing: a worker
 	Mandates  int        `json:"mandates,omitempty"`  // in force
 	Upgrade   *Upgrade   `json:"upgrade,omitempty"`   // missing: this node knows of no old one
+	// Backlog is missing if no accepted payment waits, unless the archive keeps confirmations from being accepted.
+	Backlog *BacklogStatus `json:"backlog,omitempty"`
 	// Archive is as the leader knows it, if FiguresFrom is set. Missing: there is none.
 	Archive *ArchiveStatus `json:"archive,omitempty"`
 	// Drill says that the node was restored for practice, and is not the bank.

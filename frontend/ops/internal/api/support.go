@@ -118,9 +118,9 @@ func (c *Case) Facts() (all []Fact) {
 	return all
 }
 
-// GrantedAs names the time of the grant. Nobody confirms a debit or a refund.
+// GrantedAs names the time of the grant. Nobody confirms a debit or a refund, and an accepted payment was confirmed earlier.
 func (c *Case) GrantedAs() string {
-	if c.MandateID != "" || c.Original != "" {
+	if c.MandateID != "" || c.Original != "" || !c.Accepted.IsZero() {
 		return "Granted"
 	}
 	return "Confirmed"

@@ -95,7 +95,10 @@ func (l locale) caseView(c *api.Case) *caseView {
 	case c.State == journal.StateSettled.String():
 		v.Tone = "good"
 	}
-	v.Times = []momentView{{"shown", c.Shown}, {"created", c.Created}, {strings.ToLower(c.GrantedAs()), c.Granted}, {"changed", c.Changed}, {"expires", c.Expires}}
+	v.Times = []momentView{
+		{"shown", c.Shown}, {"created", c.Created}, {"accepted", c.Accepted}, {strings.ToLower(c.GrantedAs()), c.Granted},
+		{"changed", c.Changed}, {"expires", c.Expires},
+	}
 	if m := c.Mandate; m != nil && c.Payment == "" {
 		consented := "consented"
 		if m.Agreement != "" {
