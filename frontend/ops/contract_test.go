@@ -215,6 +215,7 @@ func TestPortKeepsTheDocumentedContract(t *testing.T) {
 	checkDisagreementContract(c, b)
 	checkReconciliationContract(c)
 	checkHoldContract(c)
+	checkBacklogContract(c)
 	checkResolutionContract(c)
 	checkInDoubtContract(c)
 	checkBlockContract(c, b)

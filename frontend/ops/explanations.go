@@ -72,7 +72,7 @@ func meaningOfAccepted(c *Case, usual *phrase.Phrase) *phrase.Phrase {
 		return nil
 	case c.State != journal.StateReceived.String():
 		return explain("accepted-meaning", c.Code)
-	case usual == nil:
+	case usual == nil || c.Code == c.State:
 		return explain("meaning", journal.ReasonAccepted.String())
 	}
 	return usual

@@ -22,3 +22,8 @@ func TestConfigCheck_NotesTheSafeguardsThatAreOff(t *testing.T) {
 	f("", "One partner's sale", true)
 	f("hold-payments: true\nfair-line: true", "", false)
 }
+
+func TestConfigCheck_WarnsOfBookLaterWithoutAnArchive(t *testing.T) {
+	n, _ := newNodeFiles(t)
+	n.check("book-later: 1h", "warning .* book-later has no effect")
+}

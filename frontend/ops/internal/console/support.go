@@ -96,8 +96,12 @@ func (l locale) caseView(c *api.Case) *caseView {
 		v.Tone = "good"
 	}
 	v.Times = []momentView{
-		{"shown", c.Shown}, {"created", c.Created}, {"accepted", c.Accepted}, {strings.ToLower(c.GrantedAs()), c.Granted},
-		{"changed", c.Changed}, {"expires", c.Expires},
+		{"shown", c.Shown},
+		{"created", c.Created},
+		{"accepted", c.Accepted},
+		{strings.ToLower(c.GrantedAs()), c.Granted},
+		{"changed", c.Changed},
+		{"expires", c.Expires},
 	}
 	if m := c.Mandate; m != nil && c.Payment == "" {
 		consented := "consented"
