@@ -86,6 +86,23 @@ func (m *Machine) releaseBacklog(c *command.ReleaseBacklog, out *Result) {
 	m.audit(act)
 }
 
+// doubtAccepted takes the found payment from the backlog into doubt, because another copy of the bank may have sent it.
+func (m *Machine) doubtAccepted() {
+	m.move(StateCancelled, ReasonRestored)
+	m.putDoubtRecord(&Doubt{ID: m.found.rec.id, Open: true})
+}
+
+// doubtIfSent makes sure that a payment is not booked from the backlog if a line of the core's file knows it already.
+func (m *Machine) doubtIfSent(line *command.Difference) {
+	if m.open.backlog.length == 0 || line.Said == SaidMissing {
+		return
+	}
+	entry, _ := DifferenceOf(line)
+	if m.find(entry.Payment[:], &Result{}) && m.found.rec.inBacklog() {
+		m.doubtAccepted()
+	}
+}
+
 // write writes nothing unless the guard is active.
 func (g BacklogGuard) write(w *snapshotWriter) {
 	if g.Active() {

@@ -267,6 +267,30 @@ func TestRule10_TheCoresFileEndsADoubtWithoutARestore(t *testing.T) {
 	b.notifies(declined, "ACCP/accepted", "PDNG/restored", "RJCT/declined")
 }
 
+func TestRule10_APaymentThatTheCoresFileKnowsLeavesTheBacklog(t *testing.T) {
+	f := func(steps ...command.BacklogCheck) {
+		t.Helper()
+		b := newBacklogBank(t)
+		accepted := func() PaymentID { return b.must(Done, accepting(b.attempted(b.laterOrder(100)))).Payment.ID }
+		booked := accepted()
+		otherAmount := accepted()
+		unknown := accepted()
+		b.checks(steps...)
+		b.must(Done, posting(booked, SaidDebited, 100))
+		b.must(Done, posting(otherAmount, SaidDebited, 99))
+		b.must(Done, saying(unknown, SaidMissing))
+		b.restart()
+		b.notifies(booked, "ACCP/accepted", "PDNG/restored", "ACSC/")
+		b.doubts(otherAmount)
+		if b.m.Doubt(otherAmount).Booking == nil {
+			t.Error("the payment counts as unbooked")
+		}
+		b.stands(unknown, StateReceived, ReasonAccepted)
+	}
+	f()
+	f(restarted, longDown)
+}
+
 func TestBoundConsent_AnAcceptedPaymentThatWasPaidAfterAllCountsOnce(t *testing.T) {
 	for name, limit := range map[string]func(*bank) proto.Message{
 		"own limit":    func(b *bank) proto.Message { return b.dailyLimit(300_00) },

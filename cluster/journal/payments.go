@@ -260,14 +260,12 @@ func (m *Machine) cancel(c *command.CancelPayment, out *Result) {
 // instead, because the bank may have booked it (rule 10).
 func (m *Machine) endReceived(to State, reason Reason) {
 	r := &m.found.rec
-	mayBeBooked := r.inBacklog() && m.backlogGuard.Active()
-	if mayBeBooked {
-		to = StateCancelled
-		reason = ReasonRestored
+	if r.inBacklog() && m.backlogGuard.Active() {
+		m.doubtAccepted()
+		return
 	}
 	m.move(to, reason)
-	keepsRecord := m.version >= VersionRestore || mayBeBooked
-	if keepsRecord && r.awaitsOutcome() {
+	if m.version >= VersionRestore && r.awaitsOutcome() {
 		m.putDoubtRecord(&Doubt{ID: r.id, Open: true})
 	}
 }

@@ -128,6 +128,10 @@ func (m *Machine) listDifferences(c *command.ListDifferences, out *Result) {
 			refuted = append(refuted, same)
 		}
 	}
+	lines := slices.Concat(c.GetDifferences(), c.GetAgreed())
+	for _, line := range lines {
+		m.doubtIfSent(line)
+	}
 	for _, same := range refuted {
 		m.repeated(same)
 		m.enterDispute(same.Payment)
@@ -150,7 +154,7 @@ func (m *Machine) listDifferences(c *command.ListDifferences, out *Result) {
 	if m.version < VersionRestore {
 		return
 	}
-	for _, line := range slices.Concat(c.GetDifferences(), c.GetAgreed()) {
+	for _, line := range lines {
 		m.noteBooking(line, c.Conclusive)
 	}
 	for _, line := range c.GetAgreed() {

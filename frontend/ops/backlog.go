@@ -54,29 +54,7 @@ func (p *port) previewBacklogRelease() (sentences, error) {
 	if b.Guard.Held == 0 {
 		return nil, errBacklogNotHeld
 	}
-	inBacklog := func(m *journal.Machine, id journal.PaymentID) bool {
-		q, _ := m.Payment(id)
-		return q.InBacklog()
-	}
-	if id, found := p.findBooked(inBacklog); found {
-		return nil, api.Refuse("problem.backlog-booked", "payment", id)
-	}
 	return sentences{phrase.Warning(phrase.New("effect.backlog-vouch", "n", b.Length)), phrase.New("effect.backlog-release")}, nil
-}
-
-// findBooked returns a matching payment that the core has debited according to an open disagreement.
-func (p *port) findBooked(matches func(*journal.Machine, journal.PaymentID) bool) (id journal.PaymentID, found bool) {
-	all, _, _ := p.Bank.Contradictions() // the callers have a journal
-	_ = p.view(func(m *journal.Machine) {
-		for _, c := range all {
-			if c.Closed == 0 && c.Debited.Minor > 0 && matches(m, c.Payment) {
-				id = c.Payment
-				found = true
-				return
-			}
-		}
-	})
-	return id, found
 }
 
 // backlogOf returns nil if no payment waits, and the archive does not keep confirmations from being accepted.

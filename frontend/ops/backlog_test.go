@@ -191,7 +191,8 @@ func TestABookingThatWasFoundWhileItsPaymentWasHeldIsNotForgotten(t *testing.T) 
 	h := j.port(nil)
 	file := reconciling(t, time.Now(), 0, Difference{Payment: id.String(), Said: journal.SaidDebited, DebitedMinor: 1234, Currency: "CNY"})
 	sendAs(t, h, "ann", "POST", reconciliationPath, file, 200)
-	sendAs(t, h, "ann", "POST", backlogReleasePath, `{"reason":"x"}`, 409, "has booked payment "+id.String())
-	j.must(&journal.Command{Body: &command.Command_CancelPayment{CancelPayment: &command.CancelPayment{PaymentId: id[:], Partner: 1}}})
-	sendAs(t, h, "ann", "POST", "/api/v1/payments/unbooked/resolve", `{"outcome":"not-charged","reason":"x"}`, 409, "reconcile that file again")
+	if q, _ := j.m.Payment(id); q.InBacklog() {
+		t.Error("a release would book the payment again")
+	}
+	sendAs(t, h, "ann", "POST", "/api/v1/payments/unbooked/resolve", `{"outcome":"not-charged","reason":"x"}`, 409)
 }

@@ -145,14 +145,6 @@ func (p *port) selectUnbooked(c *command.ResolveLost) error {
 	} else if reference := unidentifiedDebit(all); reference != "" {
 		return api.Refuse("problem.unbooked-no-id", "reference", reference)
 	}
-	// A file that was reconciled while the payment was still in the backlog has left only a disagreement.
-	seemsUnbooked := func(m *journal.Machine, id journal.PaymentID) bool {
-		d := m.Doubt(id)
-		return d != nil && d.Open && d.Booking == nil
-	}
-	if id, found := p.findBooked(seemsUnbooked); found {
-		return api.Refuse("problem.unbooked-booked", "payment", id)
-	}
 	return p.view(func(m *journal.Machine) {
 		for d := range m.Doubts {
 			switch {
