@@ -25,14 +25,15 @@ type acceptor interface {
 
 var _ acceptor = (*cluster.Node)(nil)
 
-// accept has a confirmation accepted, and waits a moment for the receipt. ended is false if the confirmation needs a seat.
+// accept has a confirmation accepted, and waits a moment for the receipt. ended is false if nothing was done: the confirmation
+// then waits for a seat, like any other.
 func (c *Pages) accept(q *request, x cluster.Confirmation) (end confirmationEnd, ended bool) {
 	bank, ok := c.Bank.(acceptor)
 	if !ok || q.payment.BookBy == 0 {
 		return end, false
 	}
 	confirmed, err := bank.Accept(x)
-	if err == nil && confirmed.Verdict == journal.Held {
+	if cluster.NothingDone(err) || err == nil && confirmed.Verdict == journal.Held {
 		return end, false
 	}
 	if err == nil && confirmed.Verdict == journal.Done {

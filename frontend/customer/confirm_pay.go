@@ -99,6 +99,7 @@ func (c *Pages) authorise(q *request, a *challenge, proof *journal.Proof, starte
 	}
 	end, ended := c.accept(q, x)
 	if !ended {
+		x.Budget = ConfirmBudget - time.Since(started)
 		end, ended = c.confirmOrQueue(q, x, started)
 	}
 	switch {
