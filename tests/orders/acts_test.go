@@ -103,6 +103,14 @@ var acts = []act{
 	{"lock-and-unlock", "", 0, 0, (*sequence).lockAndUnlock},
 	{"come-back", "look confirm", 0, 0, (*sequence).comeBack},
 
+	// Only drawBacklog draws these.
+	{"order-later", "phone authenticator passkey large soon", 0, 0, (*sequence).orderLater},
+	{"cancel-later", "customer partner", 0, 0, (*sequence).cancelLater},
+	{"confirm-again", "link old-page", 0, 0, (*sequence).confirmAgain},
+	{"remove-passkey", "", 0, 0, (*sequence).removePasskey},
+	{"daily-limit", "low none", 0, 0, (*sequence).setDailyLimit},
+	{"read-outcomes", "", 0, 0, (*sequence).readOutcomes},
+
 	// Only drawCodes draws these.
 	{"file", "no-authenticator", 0, 0, (*sequence).importCustomer},
 	{"sign-in", "", 0, 0, (*sequence).signInAnew},

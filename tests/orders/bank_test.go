@@ -55,14 +55,15 @@ type bank struct {
 	opened     time.Time
 	ahead      time.Duration // of the journal's time
 	oldDisk    string        // which the last restore has replaced
+	bystander  *sequence     // nil: the bank does not book later
+	backlog    backlog
 }
 
 // run takes sequences through a new bank. They must have the same bankActs in the same rounds.
 func run(t *testing.T, all ...[]string) []*sequence {
 	var b *bank
 	banktest.Simulate(t, func(m banktest.Machine) {
-		archived := slices.ContainsFunc(all[0], func(step string) bool { return disasterActs[step] != nil })
-		b = openBank(m, archived, slices.ContainsFunc(slices.Concat(all...), needsProvider))
+		b = openBank(m, slices.Concat(all...))
 		rounds := 0
 		for i, steps := range all {
 			rounds = max(rounds, len(steps))
@@ -77,14 +78,22 @@ func run(t *testing.T, all ...[]string) []*sequence {
 	return b.sequences
 }
 
-func openBank(m banktest.Machine, archived, withProvider bool) *bank {
+// openBank opens a bank with what the steps need.
+func openBank(m banktest.Machine, steps []string) *bank {
+	withProvider := slices.ContainsFunc(steps, needsProvider)
+	withBacklog := slices.ContainsFunc(steps, needsBacklog)
+	archived := withBacklog || slices.ContainsFunc(steps, func(step string) bool { return disasterActs[step] != nil })
 	b := &bank{Bank: banktest.Prepare(m, 1), dir: nodetest.TempDir(m), opened: time.Now()}
 	var err error
 	b.authority, err = pki.NewAuthority("partners", 1)
 	b.must(err)
 	b.Flags = []string{"--proxy-from=127.0.0.1", "--partner-ca=" + b.File("ca.pem", string(b.authority.Cert))}
 	if !archived {
-		b.Dev.Archive = "" // only disasters read it, and it would make these tests a third slower
+		b.Dev.Archive = "" // only disasters and the backlog read it, and it would make these tests a third slower
+	}
+	if withBacklog {
+		b.Flags = append(b.Flags, fmt.Sprint("--book-later=", bookLater))
+		b.SetSeats(1)
 	}
 	b.AllowPasskeys()
 	if withProvider {
@@ -99,6 +108,9 @@ func openBank(m banktest.Machine, archived, withProvider bool) *bank {
 	b.Operate(0, []string{"limits", "set", "--tier=1", "--payment=CNY=" + aboveTier1.amount(), "--reason=test", "--yes"})
 	if withProvider {
 		b.importHousemate()
+	}
+	if withBacklog {
+		b.openBacklog()
 	}
 	return b
 }
@@ -127,14 +139,14 @@ func (b *bank) play(round int) {
 			return
 		}
 	}
-	for _, table := range []map[string]func(*bank){ruleActs, disasterActs, clockActs, keyActs, outageActs, waitActs} {
+	for _, table := range []map[string]func(*bank){ruleActs, disasterActs, clockActs, keyActs, outageActs, waitActs, backlogActs} {
 		if do := table[playing[0].step]; do != nil {
 			do(b)
 			return
 		}
 	}
 	for _, s := range playing {
-		s.succeeded[round] = s.take(s.step)
+		s.succeeded[round] = s.takeBesideBacklog(s.step)
 	}
 }
 
@@ -163,6 +175,7 @@ func (b *bank) restart() {
 	b.Backup()
 	b.Restart()
 	b.closeConnections()
+	b.noteRestart()
 }
 
 // replaceKey adds a key-encryption key, and waits until the bank has encrypted its secrets anew.
@@ -223,11 +236,16 @@ func (b *bank) coldStart(flag string) {
 }
 
 func (b *bank) closeConnections() {
-	for _, s := range b.sequences {
-		s.site.Close()
-		for _, client := range s.clients {
-			client.Close()
-		}
+	b.each((*sequence).closeClients)
+	if b.bystander != nil {
+		b.bystander.closeClients()
+	}
+}
+
+func (s *sequence) closeClients() {
+	s.site.Close()
+	for _, client := range s.clients {
+		client.Close()
 	}
 }
 
@@ -250,6 +268,7 @@ func (b *bank) crashDuringDebits() {
 	b.killDuringDebits()
 	b.Start()
 	b.closeConnections()
+	b.noteRestart()
 	var debits sync.WaitGroup
 	for _, s := range b.sequences {
 		debits.Go(func() { s.debit("again") })
@@ -257,8 +276,10 @@ func (b *bank) crashDuringDebits() {
 	debits.Wait()
 }
 
-func (b *bank) auditLedger() {
-	charges, reversed := map[key]int{}, map[key]bool{}
+// ledger returns how often the core has charged each key, and whether it has reversed that.
+func (b *bank) ledger() (charges map[key]int, reversed map[key]bool) {
+	charges = map[key]int{}
+	reversed = map[key]bool{}
 	for line := range bytes.Lines(b.Send(http.MethodGet, b.Demo.Core.Admin+"/ledger/references", "")) {
 		var booking struct {
 			DebitedMinor  key
@@ -273,6 +294,11 @@ func (b *bank) auditLedger() {
 		charges[booking.DebitedMinor] += booking.Debits
 		reversed[booking.DebitedMinor] = booking.Reversed
 	}
+	return charges, reversed
+}
+
+func (b *bank) auditLedger() {
+	charges, reversed := b.ledger()
 	for _, s := range b.sequences {
 		s.audit(charges, reversed)
 		for k := range s.attempts {

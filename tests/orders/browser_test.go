@@ -96,12 +96,22 @@ func (b *browser) submit(f *flow.Form, pairs ...string) bool {
 	if f == nil {
 		return false
 	}
+	b.show(b.client.Submit(b.page, fill(f, pairs...)))
+	return true
+}
+
+// fill returns a copy of a form, if there is one, with pairs of names and values.
+func fill(f *flow.Form, pairs ...string) *flow.Form {
+	if f == nil {
+		return nil
+	}
+	f = new(*f)
+	f.Fields = slices.Clone(f.Fields)
 	for pair := range slices.Chunk(pairs, 2) {
 		f.Fields = slices.DeleteFunc(f.Fields, func(k flow.Field) bool { return k.Name == pair[0] })
 		f.Fields = append(f.Fields, flow.Field{Name: pair[0], Value: pair[1]})
 	}
-	b.show(b.client.Submit(b.page, f))
-	return true
+	return f
 }
 
 // post sends a form that has no hidden fields, without loading its page.
@@ -133,16 +143,19 @@ func (b *browser) acceptedIf(ok bool) bool {
 	return ok
 }
 
-func (b *browser) touch(key right) bool {
+func (b *browser) touch(key right) bool { return b.submit(b.signedForm(key)) }
+
+// signedForm returns the page's form with the signature of a passkey, or nil.
+func (b *browser) signedForm(key right) *flow.Form {
 	if key.n == 0 {
-		return false
+		return nil
 	}
 	f, err := b.page.SignedBy(b.s.passkeys[key].Get)
 	if err != nil { // the page asks for none, or for others
-		return false
+		return nil
 	}
 	b.use(key)
-	return b.submit(f)
+	return f
 }
 
 // signIn begins a session with a password, a passkey or a trip. The browser is of use only if it reports true.
@@ -202,10 +215,13 @@ func (b *browser) follow(link string) bool {
 	return b.at("code") || b.form("forget") != nil && b.page.Asks("current-password") == nil // the second: one touch
 }
 
-// confirm reports whether it could give a second factor. For a phone, it takes whichever gets the code.
-func (b *browser) confirm(factor right) bool {
+// confirm reports whether it could give a second factor.
+func (b *browser) confirm(factor right) bool { return b.submit(b.formWith(factor)) }
+
+// formWith returns the form with a second factor filled in, or nil. For a phone, it takes whichever gets the code.
+func (b *browser) formWith(factor right) *flow.Form {
 	if factor.kind == passkey {
-		return b.touch(factor)
+		return b.signedForm(factor)
 	}
 	method := map[kind]string{authenticator: "f=totp", phone: "f=message"}[factor.kind]
 	if i := slices.IndexFunc(b.page.Links, func(link string) bool { return strings.Contains(link, method) }); i >= 0 && !strings.Contains(b.page.URL, method) {
@@ -213,9 +229,12 @@ func (b *browser) confirm(factor right) bool {
 	}
 	if factor.kind == phone {
 		code := b.receive(func() bool { return b.submit(b.form("message")) })
-		return code != "" && b.submit(b.page.Asks("one-time-code"), "code", code)
+		if code == "" {
+			return nil
+		}
+		return fill(b.page.Asks("one-time-code"), "code", code)
 	}
-	return b.submit(b.page.Asks("one-time-code"), "code", b.codeOf(factor))
+	return fill(b.page.Asks("one-time-code"), "code", b.codeOf(factor))
 }
 
 // codeOf returns a code that is newer than the last right one. The bank also takes that of the next half minute.

@@ -336,9 +336,7 @@ func (s *sequence) enterCode(way string) bool {
 	newest := t.code(0)
 	matches := c.digits == newest.digits
 	s.attempt(t.key, slices.Concat(b.rights, []right{partnerAccess, c.phone})...)
-	form := *b.page.Asks("one-time-code")
-	form.Fields = slices.Clone(form.Fields)
-	b.submit(&form, "code", c.digits)
+	b.submit(b.page.Asks("one-time-code"), "code", c.digits)
 	if t.paid { // the audit finds a second charge
 		return false
 	}

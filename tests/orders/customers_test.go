@@ -28,6 +28,7 @@ func (s *sequence) changePassword(string) bool {
 	confirmed := changed() || b.confirmAnyhow() // a customer without a factor is asked for none
 	if ok = b.acceptedIf(confirmed && changed()); ok {
 		s.replace(chosen)
+		s.disownAccepted()
 	}
 	return ok
 }
@@ -87,7 +88,7 @@ func (s *sequence) choosePassword(b *browser, with right) bool {
 		return false
 	}
 	s.replace(chosen)
-	s.revokeAll(session)
+	s.endSessions()
 	delete(s.protections, wrongPasswords)
 	if with.kind != passkey {
 		s.revoke(with)
@@ -163,6 +164,7 @@ func (s *sequence) guess(way string) bool {
 	}
 	until := time.Now().Add(lockFor)
 	for i := range lockAfter + 1 {
+		asking := *b
 		if try(); b.at("locked") {
 			if i > 0 { // or the lock is an older one, which ends sooner
 				// A new browser is told of this node's count, which an unlock leaves ahead of the journal's.
@@ -171,8 +173,54 @@ func (s *sequence) guess(way string) bool {
 				}
 				s.protections[name] = protection{stops, until}
 			}
+			if name == wrongCodes && len(s.standing()) > 0 { // the lock ends the session only at the next try
+				*b = asking
+				try()
+				s.endSessions()
+			}
 			return true
 		}
 	}
 	return false
+}
+
+// removePasskey removes the customer's oldest passkey.
+func (s *sequence) removePasskey(string) bool {
+	held := without(s.issued[passkey], s.forbidden(passkey))
+	if len(held) == 0 {
+		return false
+	}
+	b, ok := s.signIn(s.firstFactor())
+	if !ok {
+		return false
+	}
+	b.open("/factors")
+	if !b.acceptedIf(b.submit(b.form("remove")) && b.confirmAnyhow() && strings.HasSuffix(b.page.URL, "done=removed")) {
+		return false
+	}
+	s.revoke(held[0])
+	s.disownAccepted()
+	return true
+}
+
+// setDailyLimit sets the customer's own limit below all payments, or removes it.
+func (s *sequence) setDailyLimit(way string) bool {
+	b, ok := s.signIn(s.firstFactor())
+	if !ok || way == "none" && !s.isForbidden(noDailyLimit) {
+		return false
+	}
+	b.open("/security")
+	changed := func() bool { return strings.Contains(b.page.URL, "limit-changed") }
+	if way == "low" {
+		if !b.submit(b.form("limit"), "amount", "0.50") || !changed() {
+			return false
+		}
+		s.revoke(noDailyLimit)
+		return true
+	}
+	if !b.submit(b.form("limit"), "remove", "1") || !b.confirmAnyhow() || !changed() {
+		return false
+	}
+	delete(s.revoked, noDailyLimit)
+	return true
 }

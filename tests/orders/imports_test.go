@@ -242,7 +242,9 @@ func (s *sequence) takeOtherPerson(l customerLine, o *outcome) {
 	s.reassigned = true
 	s.permit(rights)
 	s.hold(&f.record, l.grants())
-	s.revokeAll(passkey, mandate, session, resetCode, supportCode)
+	s.revokeAll(passkey, mandate, resetCode, supportCode)
+	s.endSessions()
+	delete(s.revoked, noDailyLimit)
 	s.endLockOuts()
 	s.listed = false
 	for _, r := range l.credentials {
@@ -255,6 +257,9 @@ func (s *sequence) takeOtherPerson(l customerLine, o *outcome) {
 func (s *sequence) takeSamePerson(l customerLine, o *outcome) {
 	f := &s.customerFile
 	s.checkWarning(l, o)
+	if slices.Contains(l.resets[:], true) { // even without a new value, unless the bank has seen the field before
+		s.mayStopAccepted(endDeclined)
+	}
 	move := s.moveOf(l, o)
 	added := append(without(l.grants(), f.held), move...)
 	for _, r := range l.credentials {
@@ -310,7 +315,7 @@ func (s *sequence) takeCredential(r right, revokesOld bool) {
 		s.reinstate(r)
 		s.current[r.kind] = r
 		s.customerFile.change(r.kind)
-		s.revokeAll(session)
+		s.endSessions()
 	}
 }
 
@@ -392,6 +397,9 @@ func (s *sequence) takePartner(l partnerLine, o *outcome) {
 	}
 	s.permit(taken)
 	s.hold(&f.record, taken)
+	if f.heldOf(certificate).n == 0 {
+		s.mayStopAccepted(endLocked)
+	}
 	s.awaitsCertificate = hadCertificate && o.waits
 	if !o.waits {
 		f.applied = l

@@ -77,7 +77,8 @@ func (s *sequence) takeMove(to right) {
 	}
 	s.revokeOthers(to)
 	delete(s.revoked, to)
-	s.revokeAll(session, ticket, resetCode, supportCode)
+	s.revokeAll(ticket, resetCode, supportCode)
+	s.endSessions()
 	s.customerFile.change(signInWay)
 	if s.byProvider {
 		s.erasePassword()
@@ -195,7 +196,7 @@ func (s *sequence) readmit(string) bool {
 		return false
 	}
 	s.revoke(atProvider)
-	s.revokeAll(session)
+	s.endSessions()
 	s.signIn(s.current[providerPassword])
 	s.revokeAll(ticket)
 	s.decide(operator, ofCustomers, "readmit", "--id", id)

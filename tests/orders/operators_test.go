@@ -211,7 +211,8 @@ func (s *sequence) runRecovery(args []string, factors []right, kept right, named
 			}
 		}
 		s.customerFile.endApprovals()
-		s.revokeAll(passkey, session, supportCode)
+		s.revokeAll(passkey, supportCode)
+		s.endSessions()
 		s.revokeOthers(kept)
 		s.revokeOthers(code)
 		s.endLockOuts()
@@ -229,7 +230,8 @@ func (s *sequence) runRecovery(args []string, factors []right, kept right, named
 func (s *sequence) resetFactors(string) bool {
 	ok := s.decide(operator, "customers", "reset-factors", s.username())
 	if ok {
-		s.revokeAll(passkey, session, ticket)
+		s.revokeAll(passkey, ticket)
+		s.endSessions()
 		s.endLockOuts()
 	}
 	return ok

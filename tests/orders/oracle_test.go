@@ -30,6 +30,12 @@ const (
 	ruleReturn     = "a return signs in only the browser that has departed"
 
 	ruleSecondPerson = "a second person at a browser gets nobody's session, and is not frozen unasked"
+
+	ruleStopped  = "an accepted payment that was stopped is never booked"
+	ruleBooked   = "an accepted payment that nothing has stopped is booked"
+	ruleStands   = "a backlog stands while it is closed or held, or the archive is away"
+	ruleOutcome  = "the partner reads how an accepted payment has ended, and no personal cause"
+	ruleRestored = "a restore leaves an accepted payment in doubt"
 )
 
 // right is something that a sign-in or a payment relies on, such as password 2, account 1 or tier 0.

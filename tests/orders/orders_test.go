@@ -27,6 +27,7 @@ var (
 	shrunkMax    = flag.Int("shrink", 1, "how many failed sequences to shrink, which takes some seconds each")
 	onlyCodes    = flag.Bool("codes", false, "run only sequences about codes by message, one for each seed")
 	onlyProvider = flag.Bool("provider", false, "run only sequences about the identity provider, one for each seed")
+	onlyBacklog  = flag.Bool("backlog", false, "run only sequences with a standing backlog, one for each seed")
 	replay       = flag.String("steps", "", "steps to run instead, separated by spaces")
 )
 
@@ -51,35 +52,46 @@ func checkRandomOrders(t *testing.T, sequences int) {
 	t.Run("seed", func(t *testing.T) {
 		for seed, end := first, first+sequences; seed < end; seed += sequencesPerBank - seed%sequencesPerBank {
 			count := min(end-seed, sequencesPerBank-seed%sequencesPerBank)
-			if !*onlyCodes && !*onlyProvider {
+			if drawsAll() {
 				t.Run(strconv.Itoa(seed), func(t *testing.T) { r.search(t, draw, seed, count, "") })
 			}
-			aboutCodes, aboutProvider := specialSequences(seed, count)
+			aboutCodes, aboutProvider, aboutBacklog := specialSequences(seed, count)
 			if aboutCodes > 0 {
 				t.Run(fmt.Sprint(seed, "-codes"), func(t *testing.T) { r.search(t, drawCodes, seed, aboutCodes, "-codes ") })
 			}
 			if aboutProvider > 0 {
 				t.Run(fmt.Sprint(seed, "-provider"), func(t *testing.T) { r.search(t, drawProvider, seed, aboutProvider, "-provider ") })
 			}
+			if aboutBacklog > 0 {
+				t.Run(fmt.Sprint(seed, "-backlog"), func(t *testing.T) { r.search(t, drawBacklog, seed, aboutBacklog, "-backlog ") })
+			}
 		}
 	})
 	t.Logf("%d sequences, %d with a violation; %d charges; successes: %v", r.sequences, r.violations, r.charges, r.succeeded)
-	if sequences >= sequencesLive && !*onlyCodes && !*onlyProvider {
+	t.Log(r.backlog)
+	if sequences >= sequencesLive && drawsAll() {
 		r.checkLiveness(t, sequences)
+	}
+	if sequences >= sequencesLive && !*onlyCodes && !*onlyProvider {
+		r.checkBacklogStood(t, sequences)
 	}
 }
 
+func drawsAll() bool { return !*onlyCodes && !*onlyProvider && !*onlyBacklog }
+
 // specialSequences returns how many sequences of the other draws come with count seeds of one bank.
-func specialSequences(seed, count int) (aboutCodes, aboutProvider int) {
+func specialSequences(seed, count int) (aboutCodes, aboutProvider, aboutBacklog int) {
 	switch {
 	case *onlyCodes:
-		return count, 0
+		return count, 0, 0
 	case *onlyProvider:
-		return 0, count
+		return 0, count, 0
+	case *onlyBacklog:
+		return 0, 0, count
 	case seed/sequencesPerBank%4 == 0:
-		return count / 2, count / 5
+		return count / 2, count / 5, count / 4
 	}
-	return 0, count / 5
+	return 0, count / 5, count / 4
 }
 
 // search runs the sequences of successive seeds in one bank. Its errors begin with the flags that select the same draw.
@@ -238,6 +250,7 @@ type results struct {
 	reported            map[string]bool
 	sequences           int
 	charges, violations int
+	backlog             backlogCounts
 }
 
 // add returns how many sorts of violation are known if the sequence has a new one, and otherwise 0.
@@ -246,6 +259,7 @@ func (r *results) add(s *sequence) int {
 	defer r.lock.Unlock()
 	r.sequences++
 	r.charges += s.charges
+	r.backlog.add(s)
 	for i, step := range s.steps {
 		if name, _, _ := strings.Cut(step, ":"); s.succeeded[i] {
 			r.succeeded[name]++
@@ -270,6 +284,13 @@ func (r *results) checkLiveness(t *testing.T, sequences int) {
 		if r.succeeded[a.name] == 0 {
 			t.Errorf("%s has never succeeded", a.name)
 		}
+	}
+}
+
+// checkBacklogStood fails a test whose payments are no longer accepted, or are booked before any act can meet them.
+func (r *results) checkBacklogStood(t *testing.T, sequences int) {
+	if c := r.backlog; c.stood < sequences/4 || c.booked == 0 || c.doubted == 0 {
+		t.Errorf("%d sequences have led to only %v", sequences, c)
 	}
 }
 

@@ -28,6 +28,7 @@ type order struct {
 	account right
 	id      string
 	expires time.Time // zero: the bank's default
+	bookBy  time.Time // zero: none
 	link    string    // empty once the customer has followed it
 }
 
@@ -159,6 +160,7 @@ func (s *sequence) create(o *order, cert, uri right) bool {
 	body := banktest.Order(o.key.String())
 	body.Amount, body.DebtorAccount = o.key.amount(), s.values[o.account]
 	body.ExpiresAt = o.expires
+	body.BookBy = o.bookBy
 	created, err := s.client(cert, uri).Create(body, o.key.String())
 	s.note(fmt.Sprintf("order of %s from %v with %v and %v: %v %v", body.Amount, o.account, cert, uri, created.Status, err))
 	if err == nil && !created.Replayed {

@@ -36,7 +36,7 @@ func (s *sequence) block(reason string) bool {
 
 func (s *sequence) addBlock(name string) {
 	s.protect(&s.customerFile.record, &s.blocks, name, customerAccess)
-	s.revokeAll(session)
+	s.endSessions()
 }
 
 func (s *sequence) lockPartner(reason string) bool {
@@ -49,6 +49,7 @@ func (s *sequence) lockPartner(reason string) bool {
 		s.protect(&s.partnerFile.record, &s.locks, reason, partnerAccess)
 		s.distrust(certificate)
 		s.revokeAll(confirmation)
+		s.stopAccepted(ruleStopped, "lock", endLocked)
 	}
 	return ok
 }

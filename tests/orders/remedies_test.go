@@ -90,7 +90,7 @@ func (s *sequence) setPhone(args []string, number right) bool {
 			s.report(&violation{ruleApproval, "--phone-only", "--phone-only works for a customer who is not listed"})
 		}
 		if number.n != 0 {
-			s.revokeAll(session)
+			s.endSessions()
 			s.recoverPhone(number)
 		}
 		s.listed = false
@@ -138,6 +138,9 @@ func (s *sequence) getBack(string) bool {
 func (s *sequence) payWithOwnPhone() bool {
 	if s.current[phone] != s.ownPhone() { // spares one of the hour's ten codes
 		return false
+	}
+	if s.isForbidden(noDailyLimit) {
+		s.setDailyLimit("none")
 	}
 	before := s.codesAt(s.ownPhone())
 	_, ok := s.signIn(s.firstFactor())

@@ -33,6 +33,7 @@ func (b *bank) each(do func(*sequence)) {
 func (b *bank) restoreBackup() {
 	b.each((*sequence).orderBeforeGap)
 	backup := b.Backup()
+	b.bookInGap()
 	b.each((*sequence).payInGap)
 	b.each((*sequence).moveInGap)
 	b.restore(backup)
@@ -44,6 +45,7 @@ func (b *bank) restoreUntil() {
 	time.Sleep(archiveLag)
 	until := time.Now()
 	time.Sleep(archiveLag)
+	b.bookInGap()
 	b.each((*sequence).payInGap)
 	b.each((*sequence).protectInGap)
 	time.Sleep(archiveLag)
@@ -61,6 +63,7 @@ func (b *bank) restore(from string, flags ...string) {
 	b.oldDisk = b.DataDir()
 	said := b.Restore(from, flags...)
 	b.closeConnections()
+	b.restoreBacklog()
 	b.each(func(s *sequence) {
 		s.note(said)
 		s.revokeAll(session, ticket)

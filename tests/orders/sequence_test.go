@@ -43,6 +43,7 @@ var (
 	customerAccess = right{kind: "customer"}
 	partnerAccess  = right{kind: "partner"}
 	tier0          = right{"best tier", 1}
+	noDailyLimit   = right{"daily limit", 1}
 	lowDebitMax    = right{"debitMax", 200}
 	highDebitMax   = right{"debitMax", 1000}
 )
@@ -84,6 +85,8 @@ type sequence struct {
 	lastDebit         debit
 	lastOrder         order
 	queued            queuedOrder
+	unconfirmed       []*acceptance // at their second factors
+	acceptances       []*acceptance
 	lost              lost
 	tab, otherTab     *tab // nil: not open yet
 	unentered         int  // messages from the tabs whose codes have not paid
