@@ -57,6 +57,7 @@ const (
 	Unbalanced   = "postings sum to zero"
 	Unconsented  = "BoundConsent"
 	Overrefunded = "RefundsWithinTheOriginal"
+	Unkept       = "AcceptedEndsOnce"
 	findingsKept = 100
 )
 
@@ -73,7 +74,7 @@ type Report struct {
 	Settled        int            `json:"settled"`
 	NotCharged     int            `json:"notCharged"`          // rejected, expired, cancelled
 	Received       int            `json:"received"`            // never confirmed
-	Unresolved     int            `json:"unresolved"`          // authorised, in doubt or reversing
+	Unresolved     int            `json:"unresolved"`          // accepted, authorised, in doubt or reversing
 	Reversed       int            `json:"reversed"`            // part of NotCharged: reversed at the core, debited or not
 	ByOperator     int            `json:"byOperator"`          // part of Settled and NotCharged: ended by an operator's decision
 	References     int            `json:"references"`          // at the core
@@ -87,6 +88,9 @@ type Report struct {
 	Findings       []Finding      `json:"findings"`  // the first hundred
 	FindingsCount  int            `json:"findingsCount"`
 	FindingsByRule map[string]int `json:"findingsByRule,omitempty"`
+
+	// Accepted counts the payments that were accepted for a later booking, by their last status and reason, such as "RJCT declined".
+	Accepted map[string]int `json:"accepted,omitempty"`
 }
 
 // OK reports whether there are no findings.
@@ -106,6 +110,9 @@ func (r *Report) String() string {
 	}
 	if r.ByOperator > 0 {
 		fmt.Fprintf(&b, "; %d ended by an operator", r.ByOperator)
+	}
+	if len(r.Accepted) > 0 {
+		fmt.Fprintf(&b, "; %s", r.describeAccepted())
 	}
 	for i := range r.Findings {
 		f := &r.Findings[i]
@@ -137,6 +144,8 @@ type payment struct {
 	Currency string `json:"currency"`
 	Granted  int64  `json:"grantedMs"`
 	Changed  int64  `json:"changedMs"`
+	Accepted int64  `json:"acceptedMs"`
+	BookBy   int64  `json:"bookByMs"`
 	RRN      string `json:"rrn"`
 	Kind     string `json:"kind"`
 	Mandate  string `json:"mandateId"`  // of a debit
@@ -147,6 +156,7 @@ type payment struct {
 	debits   int    // bookings that were not reversed; a refund's are credits
 	moved    int    // including reversed ones
 	hooked   bool
+	promised bool   // a client was told that it is accepted
 	versions []Told // one for each version
 	last     uint32 // last version from the API
 }
@@ -235,6 +245,7 @@ func (r *Report) compare(in Input, mandates map[string]*mandate, standing map[st
 	}
 	for _, p := range listed {
 		r.payment(p, &in)
+		r.acceptance(p, &in)
 	}
 	r.debits(listed, mandates)
 	r.refunds(listed, all)
@@ -330,6 +341,8 @@ func (r *Report) told(all map[string]*payment, t *Told) {
 	}
 	final := t.Status == "ACSC" || t.Status == "RJCT" || t.Status == "CANC"
 	switch {
+	case t.Status == statusAccepted:
+		p.promised = true
 	case t.Status == Refused:
 		if p.Status == "ACSC" || p.debits > 0 {
 			r.find(Charged, p.ID, "the customer was told that nothing was charged, but the payment was debited")
@@ -389,7 +402,11 @@ func (r *Report) payment(p *payment, in *Input) {
 			r.find(Lost, p.ID, "%s, but not %s at the core", state, booked)
 		}
 	case "received":
-		r.Received++
+		if p.Status == statusAccepted {
+			r.Unresolved++
+		} else {
+			r.Received++
+		}
 	case "rejected", "expired", "cancelled":
 		if p.Reason == "restored" && p.debits > 0 {
 			r.Unresolved++

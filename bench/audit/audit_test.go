@@ -299,9 +299,11 @@ func (p *lastPayment) RoundTrip(r *http.Request) (*http.Response, error) {
 	p.requests--
 	w := httptest.NewRecorder()
 	switch {
+	case r.URL.Path == "/api/v1/payments" && p.state == "accepted":
+		fmt.Fprint(w, `{"state":"received","transactionStatus":"ACCP"}`)
 	case r.URL.Path == "/api/v1/payments":
 		fmt.Fprintf(w, `{"state":%q}`, p.state)
-	case p.state == "authorised" || p.delivered():
+	case p.state == "accepted" || p.state == "authorised" || p.delivered():
 		fmt.Fprint(w, `{}`)
 	case p.state == "settled":
 		fmt.Fprint(w, `{"outbox":1}`)
@@ -324,7 +326,7 @@ func TestAwaitWaitsForTheWebhookOfAPaymentThatEndsMeanwhile(t *testing.T) {
 			}
 		})
 	}
-	for _, state := range []string{"authorised", "in-doubt", "reversing"} {
+	for _, state := range []string{"accepted", "authorised", "in-doubt", "reversing"} {
 		for requests := range 6 {
 			f(state, requests, true)
 			f(state, requests, false)

@@ -97,7 +97,7 @@ func (b *Bank) Standing(ctx context.Context) (Standing, error) {
 	return s, json.NewDecoder(body).Decode(&s)
 }
 
-// unresolved returns the number of payments that may or may not have been charged.
+// unresolved returns the number of payments that may or may not have been charged, or wait in the backlog.
 func (b *Bank) unresolved(ctx context.Context) (int, error) {
 	body, err := b.get(ctx, b.operator+"/api/v1/payments?since=9000-01-01T00:00:00Z&earlierOpen=true", b.token) // only open ones
 	if err != nil {
@@ -106,7 +106,7 @@ func (b *Bank) unresolved(ctx context.Context) (int, error) {
 	defer body.Close()
 	n := 0
 	err = lines(body, func(p *payment) {
-		if p.State == "authorised" || p.State == "in-doubt" || p.State == "reversing" {
+		if p.State == "authorised" || p.State == "in-doubt" || p.State == "reversing" || p.Status == statusAccepted {
 			n++
 		}
 	})
@@ -130,8 +130,8 @@ func (b *Bank) Settled(ctx context.Context, f func(at time.Time, byMandate bool)
 // ErrUnresolved means that, when the time was over, payments were still in doubt or webhooks had not been delivered.
 var ErrUnresolved = errors.New("audit: not everything was resolved and told in time")
 
-// Await waits until no payment is being processed, in doubt or being reversed. With webhooks, it also waits until the
-// outbox is empty. If ctx ends first, it returns ErrUnresolved with what is left.
+// Await waits until no payment is in the backlog, being processed, in doubt or being reversed. With webhooks, it also waits
+// until the outbox is empty. If ctx ends first, it returns ErrUnresolved with what is left.
 func (b *Bank) Await(ctx context.Context, webhooks bool) error {
 	left := "the bank did not answer"
 	tick := time.NewTicker(pollEvery)
@@ -151,14 +151,14 @@ func (b *Bank) Await(ctx context.Context, webhooks bool) error {
 	}
 }
 
-// remaining says what Await still waits for, given the status; empty: nothing. It lists payments only if the status shows no backlog.
+// remaining says what Await still waits for, given the status; empty: nothing. It lists payments only if the status shows nothing.
 func (b *Bank) remaining(ctx context.Context, s Standing, webhooks bool) string {
 	undelivered := webhooks && s.Outbox > 0
 	if s.InDoubt > s.LeftInDoubt || undelivered {
 		return fmt.Sprintf("in doubt %d, notifications %d", s.InDoubt, s.Outbox)
 	}
 	if n, err := b.unresolved(ctx); err != nil || n > 0 {
-		return fmt.Sprintf("under way or in doubt %d (%v)", n, err)
+		return fmt.Sprintf("accepted, under way or in doubt %d (%v)", n, err)
 	}
 	if !webhooks {
 		return ""

@@ -22,6 +22,9 @@
 //     last status that clients were told.
 //   - ToldOnceCommitted: where webhooks are expected, each payment's last state was sent by webhook, except that of a debit
 //     or refund that ended within three seconds of its request.
+//   - AcceptedEndsOnce: a payment that was accepted for a later booking is never received again, and does not stay in the
+//     backlog. It is granted by its bookBy and booked once, or it ends unpaid and the partner was told so: in a status or a
+//     webhook, and in a webhook where those are expected. One that a restore or restart has left in doubt is only counted.
 //   - Postings add up to zero, and the clearing account has the settled debits less the settled refunds.
 //
 // Check is a function over readers. Collect calls it with the data of a running bank, which it fetches over HTTP.
