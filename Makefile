@@ -98,6 +98,7 @@ test-all: test ## also the slow tests, the race detector, processes, browsers, o
 
 chaos-sample:
 	@$(MAKE) --no-print-directory chaos SECONDS=45 SEED=11
+	@$(MAKE) --no-print-directory chaos SECONDS=30 SEED=11 CHAOSFLAGS='--backlog --faults=kill,hand-over,cut-leader,core-loses'
 
 chaos-sick-sample:
 	@$(MAKE) --no-print-directory chaos-sick SICK=slow-disk@leader,closed-in@follower,closed-log@leader,slow-names@worker,wrong-clock@leader,paused-stepped@all

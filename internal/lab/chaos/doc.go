@@ -38,6 +38,10 @@
 // payment was still received after the end of the session was acknowledged. A run fails if nobody has paid from the queue.
 // Some sign in elsewhere, which stops nothing unless they then sign out of either session.
 //
+// With --backlog (backlog.go), the bank books later and most orders have a bookBy, so accepted payments wait instead. Some are
+// cancelled by their customer or partner. The model knows that none is received again (AcceptedEndsOnce), and that none still
+// waits after its customer was blocked. No bookBy passes during a run; the journal's tests cover that.
+//
 // A second partner debits and creates payments without pause, while an operator locks it, imports its record and unlocks it
 // (load_locks.go). Between an acknowledged lock and the next unlock it must get nothing, and a customer cannot pay it.
 //

@@ -55,6 +55,7 @@ type load struct {
 
 	cuts                                cuts
 	rushes                              rushes
+	backlog                             *backlog // nil: no order has a bookBy
 	begun, turnedAway, settled, unknown atomic.Int64
 	replaced                            atomic.Int64 // sessions ended by a second sign-in
 	linked, activated                   atomic.Int64
@@ -241,10 +242,14 @@ func (e *visit) create() bool {
 func (e *visit) order() flow.Order {
 	n := e.load.rng.IntN(9000)
 	e.minor = int64(100 + n)
-	return flow.Order{
+	order := flow.Order{
 		EndToEndID: fmt.Sprintf("order-%d", n), Amount: decimal(e.minor), Currency: "CNY",
 		CreditorAccount: shopAccount, CreditorName: shopName, State: fmt.Sprint(n),
 	}
+	if e.load.backlog != nil && e.load.rng.IntN(100) < bookByPercent {
+		order.BookBy = time.Now().Add(bookLater)
+	}
+	return order
 }
 
 func (e *visit) submit(order *flow.Order, via int) bool {
@@ -309,6 +314,8 @@ func (e *visit) buy(among chan *person, twice bool) {
 			if e.load.settled.Add(1); p.enrolled {
 				e.load.touched.Add(1)
 			}
+		case told == flow.ToldAccepted:
+			o.Status = Accepted
 		case told == flow.ToldRejected, told == flow.ToldExpired:
 			o.Status = Rejected
 		case told == flow.ToldCancelled:

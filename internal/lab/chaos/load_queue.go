@@ -26,6 +26,7 @@ type queued struct {
 
 // confirmInRush is one customer of the crowd, who confirms during a rush and follows the queue page. Half of them cancel,
 // sign out, sign in elsewhere or are blocked while they wait. Nobody confirms again, so that nothing else can explain a debit.
+// With a bookBy, the payment may wait in the backlog instead.
 func (e *visit) confirmInRush() {
 	if !e.create() {
 		return
@@ -69,12 +70,16 @@ func (e *visit) confirmInRush() {
 	if waits {
 		e.load.rushes.count(q.fateOf(left, o.Status))
 	}
+	if o.Status == Accepted {
+		q.mayStopAccepted()
+	}
 	e.read()
 }
 
 // answers has the certain answers to a confirmation.
 var answers = map[flow.Told]string{
 	flow.ToldSettled: Settled, flow.ToldRejected: Rejected, flow.ToldExpired: Rejected, flow.ToldCancelled: Cancelled, flow.ToldRefused: Refused,
+	flow.ToldAccepted: Accepted,
 }
 
 func (q *queued) fateOf(left fate, answer string) fate {
@@ -109,9 +114,13 @@ func formFor(page *flow.Page, step string) *flow.Form {
 	return nil
 }
 
-// inQueue reports whether a page is the queue page: of the results that load themselves again, only it offers to cancel.
-func inQueue(page *flow.Page) bool {
-	return leadsTo(page.Again, "result") && formFor(page, "cancel") != nil
+// inQueue reports whether a page is the queue page: of the results that a customer waits at, only it offers to cancel.
+func inQueue(page *flow.Page) bool { return awaitsResult(page) && formFor(page, "cancel") != nil }
+
+// awaitsResult reports whether a page loads the result again, and its customer stays for that.
+func awaitsResult(page *flow.Page) bool {
+	step, _, _ := strings.Cut(page.Name, ";")
+	return leadsTo(page.Again, "result") && step != "accepted"
 }
 
 // told returns what the last page says about the confirmation. A page that asks for a password or a code says nothing.
@@ -126,7 +135,7 @@ func (q *queued) told() flow.Told {
 // Sometimes, and whenever a node does not answer, it goes on at any node, with the link alone.
 func (q *queued) follow() bool {
 	via, since := q.person.home, time.Now()
-	for failed := 0; leadsTo(q.page.Again, "result"); {
+	for failed := 0; awaitsResult(q.page); {
 		if failed == patience || q.ctx.Err() != nil && !inQueue(q.page) { // a doubt may last until the faults are healed
 			return false
 		}
@@ -247,6 +256,7 @@ func (q *queued) block() fate {
 	}()
 	via := q.anyEndpoint()
 	o := q.begin(SignOut, via)
+	o.Stops = true
 	if act(via, "block") != nil {
 		return fateOther
 	}

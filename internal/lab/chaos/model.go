@@ -13,6 +13,7 @@ import (
 // Statuses of a payment, as partners are told them.
 const (
 	received   = "RCVD"
+	accepted   = "ACCP"
 	authorised = "ACSP"
 	inDoubt    = "PDNG"
 	settled    = "ACSC"
@@ -32,6 +33,8 @@ type payment struct {
 	exact   bool   // version is not only a lower bound
 	by      string // sessions in force whose confirmation has reached the bank, each as ",number,": money may move while there is one
 	asked   bool   // a cancellation has reached the bank
+	kept    bool   // a page has said that it is accepted
+	stopped bool   // its customer was blocked
 	out     string // sessions that have ended, each as ",number,"
 	old     string // sessions that were replaced, in the same form
 	shown   string // versions that were shown and their statuses, each as ",version status,"
@@ -40,8 +43,10 @@ type payment struct {
 // reaches reports whether the bank may move a payment from one status to another by itself.
 func (p payment) reaches(to string) bool {
 	switch p.status {
-	case received:
+	case received, accepted:
 		switch to {
+		case accepted:
+			return p.status == received && p.by != ""
 		case authorised, inDoubt, settled:
 			return p.by != "" // BoundConsent
 		case rejected:
@@ -131,6 +136,7 @@ func step(rules Rules, p payment, o Operation) (payment, bool) {
 		return p, true
 	case SignOut:
 		p.out += fmt.Sprintf(",%d,", o.Session)
+		p.stopped = p.stopped || o.Stops
 		return p, true
 	}
 	return p, false
@@ -175,6 +181,9 @@ func confirm(p payment, o Operation) (payment, bool) {
 		return p.show(rejected, 0)
 	case Cancelled:
 		return p.show(cancelled, 0)
+	case Accepted: // the page may be behind, so it shows only what has happened once
+		p.kept = true
+		return p, p.by != ""
 	case Refused: // RefusedMeansNotCharged: it allows nothing
 	default:
 		if session := fmt.Sprintf(",%d,", o.Session); !strings.Contains(p.out+p.old+p.by, session) { // OutMeansOut
@@ -192,13 +201,18 @@ func read(rules Rules, p payment, o Operation) (payment, bool) {
 		return p, false
 	}
 	p.id = cmp.Or(p.id, o.Payment)
+	forgotten := o.Status == received && p.kept    // AcceptedEndsOnce
+	unstopped := o.Status == accepted && p.stopped // OutMeansOut
+	if o.Fresh && (forgotten || unstopped) {
+		return p, false
+	}
 	if o.Fresh && o.Status == received { // there was no grant yet, and a session that has ended gets none (OutMeansOut)
 		for session := range strings.FieldsFuncSeq(p.out, func(r rune) bool { return r == ',' }) {
 			p.by = strings.ReplaceAll(p.by, ","+session+",", "")
 		}
 	}
 	// Nobody may have been told the version of a final status; it is then at least p.version.
-	unversioned := !p.exact && p.version > 0 && (o.Status == received || o.Status == authorised || o.Status == inDoubt)
+	unversioned := !p.exact && p.version > 0 && (o.Status == received || o.Status == accepted || o.Status == authorised || o.Status == inDoubt)
 	if rules.Stale && !o.Fresh && (o.Version < p.version || unversioned) {
 		p.version = max(p.version, o.Version+1)
 		p = p.mark(o.Status, o.Version)

@@ -44,6 +44,7 @@ const (
 	Rejected  = "rejected" // or expired: not charged, for good
 	Cancelled = "cancelled"
 	Refused   = "refused"  // not charged by this try; the payment can still be made
+	Accepted  = "accepted" // it waits in the backlog
 	NotFound  = "NOTFOUND" // Status of a read that was told that there is no such payment
 )
 
@@ -64,6 +65,7 @@ type Operation struct {
 	Status  string `json:"status,omitempty"`  // answer of Create and Read: partner's code; of Cancel: CANC; of Confirm: one of the words above
 	Version uint32 `json:"version,omitempty"` // answer of Create and Read
 	Fresh   bool   `json:"fresh,omitempty"`   // of a Read: the node had caught up with all that was acknowledged before the call
+	Stops   bool   `json:"stops,omitempty"`   // of a SignOut: a block, which also stops what is accepted
 
 	// A Debit or a Refund, and a Read of one, is answered like a Create.
 	Parent string `json:"parent,omitempty"` // the mandate, or the payment to refund
@@ -83,6 +85,9 @@ func (o Operation) String() string {
 	text := fmt.Sprintf("%9.3f s … %s  client %d at node %d.%d: %s", float64(o.Call)/1e9, end, o.Client, o.Node, o.Life, o.Kind)
 	if o.Fresh {
 		text += " afresh"
+	}
+	if o.Stops {
+		text += " by a block"
 	}
 	if o.Session != 0 {
 		text += fmt.Sprintf(" session %d", o.Session)

@@ -131,6 +131,9 @@ func newRig(c *Command) (_ *rig, err error) {
 		if !m.IsWorker() {
 			flags = append(flags, "--archive", r.archiveDir())
 		}
+		if !m.IsWorker() && c.Backlog {
+			flags = append(flags, "--book-later", bookLater.String())
+		}
 		if err := r.add(m, flags); err != nil {
 			return nil, err
 		}

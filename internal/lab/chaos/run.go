@@ -30,6 +30,7 @@ type Command struct {
 	Apart     []time.Duration `help:"How far each node is from a point in the middle, one way: 0,0,10ms is two nodes at one site and a third with 20 ms of round trip to them. Workers come last. Needs --network links."`
 	CoreModel string          `help:"How the core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY. --sick day chooses its own." default:"fixed:10ms"`
 	Rush      time.Duration   `help:"How long each rush lasts, in which confirmations queue for a slow core. They come 8 s apart. 0: none." default:"12s"`
+	Backlog   bool            `help:"Give most payments a bookBy, and let the rushes make a backlog of accepted payments stand, instead of a queue. They then come 4 s apart."`
 	Faults    string          `help:"Only these faults, separated by commas, or none. Default: all that this machine allows."`
 	Sick      []string        `help:"Instead of random faults, give a new bank one fault that lasts for --seconds (25 or more), for each case: FAULT[=TIME]@leader, @follower or @worker, or all. Faults: slow-disk, closed-in, closed-out, blocked-log, closed-log, slow-names, silent-names, wrong-clock, paused-slewed. With @all: paused-stepped, clocks-back. Controls, without @: slow-disks, rush. Or day: one bank takes --rate debits a second, and two partners' customers on the pages, through one fault after the other, and a chart is written to --data-dir." placeholder:"CASE"`
 	DataDir   string          `help:"Directory for all data; it must be new or empty. Default: a temporary directory, deleted if no error was found." type:"path"`
@@ -70,6 +71,8 @@ func (c *Command) Run() error {
 		err = fmt.Errorf("--rate is %v; it must be above 0 and at most 1000", c.Rate)
 	case c.Rush < 0 || c.Rush > rushMax:
 		err = fmt.Errorf("--rush is %v; it must be 0 to %v", c.Rush, rushMax)
+	case c.Backlog && (c.Rush == 0 || len(c.Sick) > 0):
+		err = errors.New("--backlog needs rushes; leave out --rush 0 and --sick")
 	case len(c.Apart) > 0 && (c.Network != byLinks || len(c.Apart) > c.Nodes+c.Workers || slices.Min(c.Apart) < 0):
 		err = fmt.Errorf("--apart is %v; it needs --network links, and at most one time for each node", c.Apart)
 	}
@@ -105,7 +108,11 @@ func (c *Command) Run() error {
 	if len(cases) > 0 {
 		err = c.runSick(ctx, cases)
 	} else {
-		say("seed %d: `make chaos SEED=%d SECONDS=%d CHAOSFLAGS='--nodes=%d --workers=%d --network=%s'` makes the same plan again", c.Seed, c.Seed, c.Seconds, c.Nodes, c.Workers, c.Network)
+		flags := fmt.Sprintf("--nodes=%d --workers=%d --network=%s", c.Nodes, c.Workers, c.Network)
+		if c.Backlog {
+			flags += " --backlog"
+		}
+		say("seed %d: `make chaos SEED=%d SECONDS=%d CHAOSFLAGS='%s'` makes the same plan again", c.Seed, c.Seed, c.Seconds, flags)
 		err = c.run(ctx, shape)
 	}
 	if err == nil && made {
@@ -169,6 +176,9 @@ func (c *Command) run(ctx context.Context, shape Shape) error {
 		return err
 	}
 	defer l.close()
+	if c.Backlog {
+		l.backlog = &backlog{load: l}
+	}
 	heard := &heard{mandates: make(map[string]flow.Notification)}
 	receiver, err := flow.Listen(r.nodes[0].demo.Partner.NotificationURI, l.endpoints[0].partner.Keys, heard.add)
 	if err != nil {
@@ -216,14 +226,14 @@ func (r *rig) crashes() error {
 
 // settle waits until the bank is at rest, and audits it.
 func (c *Command) settle(ctx context.Context, r *rig, l *load, h *heard) error {
-	ctx, cancel := context.WithTimeout(ctx, settleLimit)
+	settling, cancel := context.WithTimeout(ctx, settleLimit)
 	defer cancel()
 	for _, n := range append([]*node{r.core}, r.nodes...) {
-		if err := n.await(ctx); err != nil {
+		if err := n.await(settling); err != nil {
 			return fmt.Errorf("%w: %w; %s", ErrFound, err, n.diagnose())
 		}
 	}
-	leader, err := r.leader(ctx, settleLimit)
+	leader, err := r.leader(settling, settleLimit)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrFound, err)
 	}
@@ -232,9 +242,15 @@ func (c *Command) settle(ctx context.Context, r *rig, l *load, h *heard) error {
 		return err
 	}
 	var found []error
-	if err := auditor.Await(ctx, true); err != nil {
+	if l.backlog != nil {
+		l.backlog.drain(settling)
+	}
+	if err := auditor.Await(settling, true); err != nil {
 		found = append(found, fmt.Errorf("%w: %w", ErrFound, err))
 	}
+	// If the bank has not come to rest, the audit still has time to say which payments are open.
+	ctx, cancel = context.WithTimeout(ctx, settleLimit)
+	defer cancel()
 	l.readAll()
 	say("%s", &l.cuts)
 	say("%s", describeLocks(l.history.Operations()))
@@ -242,6 +258,10 @@ func (c *Command) settle(ctx context.Context, r *rig, l *load, h *heard) error {
 	say("load: %d customers, %d turned away, %d told that they have paid; %d operations without a certain answer; %d sessions ended by a second sign-in while their customer was confirming",
 		l.begun.Load(), l.turnedAway.Load(), l.settled.Load(), l.unknown.Load(), l.replaced.Load())
 	say("%s", &l.rushes)
+	if l.backlog != nil {
+		say("%s", l.backlog)
+		found = append(found, l.backlog.judge(c.length()))
+	}
 	say("passkeys: %d payments settled; %d assertions were sent although the customer signed in elsewhere", l.touched.Load(), l.withheld.Load())
 	say("recoveries: %d, while a thief was paying and debiting", l.recovered.Load())
 	say("mandates: %d linked, %d activated; revoked were %d by the partner, %d by an operator and %d by the customer; %d calls for %d debits and refunds",
@@ -325,7 +345,7 @@ func told(all []Operation, l *load, h *heard) []audit.Told {
 	h.lock.Lock()
 	list := append([]audit.Told(nil), h.all...)
 	h.lock.Unlock()
-	words := map[string]string{Settled: settled, Rejected: rejected, Cancelled: cancelled}
+	words := map[string]string{Settled: settled, Rejected: rejected, Cancelled: cancelled, Accepted: accepted}
 	for _, o := range all {
 		status := o.Status
 		if o.Kind == Confirm {

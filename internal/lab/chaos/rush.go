@@ -34,6 +34,7 @@ const (
 // keeps the queue short. So the core slows down, and a crowd that is inside already confirms.
 type rushes struct {
 	length   time.Duration // of one; 0: there are none
+	backlog  *backlog      // stands instead of the queue; nil: there is none
 	click    chan struct{} // lets one of the crowd confirm
 	gathered atomic.Int64  // customers who have come as far as that
 
@@ -64,7 +65,7 @@ const replacedUnpaidMax = 9
 // gather starts the crowd, in which a new customer follows each that has confirmed until ctx is done. It returns when the
 // first ones have reached the page that asks for their code.
 func (l *load) gather(ctx context.Context, rush time.Duration) {
-	l.rushes = rushes{length: rush, click: make(chan struct{}), fates: make(map[fate]int)}
+	l.rushes = rushes{length: rush, backlog: l.backlog, click: make(chan struct{}), fates: make(map[fate]int)}
 	if rush == 0 {
 		return
 	}
@@ -105,9 +106,13 @@ func (s *rushes) run(ctx context.Context, r *rig) error {
 	}
 	// A core that is down starts with the calm model.
 	defer func() { _ = r.coreAdmin(http.MethodPut, "/model", string(calm)) }()
+	apart := rushEvery
+	if s.backlog != nil {
+		apart = backlogRushEvery
+	}
 	for began, last := time.Now(), time.Now(); harness.Sleep(ctx, rushTick); last = time.Now() {
 		model, seats, clicks := string(calm), 0, 0
-		if time.Since(began)%(rushEvery+s.length) >= rushEvery {
+		if time.Since(began)%(apart+s.length) >= apart {
 			model, seats, clicks = rushModel, rushSeats, rushClicks
 		}
 		_ = r.coreAdmin(http.MethodPut, "/model", model)
@@ -115,10 +120,16 @@ func (s *rushes) run(ctx context.Context, r *rig) error {
 		if err != nil {
 			continue
 		}
+		if s.backlog != nil {
+			r.restateCapacity(leader)
+		}
 		r.setPolicy(leader, seats)
 		wait := r.queueWait(leader)
 		if wait >= standingFrom {
 			s.standing, s.longest = s.standing+time.Since(last), max(s.longest, wait)
+		}
+		if s.backlog != nil && s.backlog.observe(leader) >= backlogLong {
+			clicks = 0
 		}
 		for ; clicks > 0 && wait < rushWait; clicks-- {
 			select {
@@ -172,7 +183,7 @@ func (s *rushes) judge() error {
 	if unpaid := s.fates[fateReplacedUnpaid]; unpaid > replacedUnpaidMax && s.fates[fateReplacedPaid] == 0 {
 		return fmt.Errorf("%w: none of %d queued confirmations was paid after a newer sign-in", ErrFound, unpaid)
 	}
-	if s.length > 0 && s.fates[fatePaid]+s.fates[fateReplacedPaid] == 0 {
+	if s.length > 0 && s.backlog == nil && s.fates[fatePaid]+s.fates[fateReplacedPaid] == 0 {
 		return fmt.Errorf("%w: nobody has paid from the queue of confirmations; raise --seconds, or leave it out with --rush 0", ErrFound)
 	}
 	return nil
