@@ -96,9 +96,10 @@ test-all: test ## also the slow tests, the race detector, processes, browsers, o
 	$(call stage,chaos-sample)
 	$(call stage,chaos-sick-sample slow)
 
+# The second run restarts its one node while a backlog stands. In a starved cluster, none would stand so soon.
 chaos-sample:
 	@$(MAKE) --no-print-directory chaos SECONDS=45 SEED=11
-	@$(MAKE) --no-print-directory chaos SECONDS=30 SEED=11 CHAOSFLAGS='--backlog --faults=kill,hand-over,cut-leader,core-loses'
+	@$(MAKE) --no-print-directory chaos SECONDS=45 SEED=53 CHAOSFLAGS='--backlog --nodes=1 --workers=0 --faults=kill,core-twice,core-loses,clock-slew'
 
 chaos-sick-sample:
 	@$(MAKE) --no-print-directory chaos-sick SICK=slow-disk@leader,closed-in@follower,closed-log@leader,slow-names@worker,wrong-clock@leader,paused-stepped@all
