@@ -561,6 +561,9 @@ func (l *leader) customersSnapshot() gate.Snapshot {
 	s, offers := l.gate.Snapshot(), l.waitingOffers()
 	s.Queued -= offers
 	s.QueuedBy[gate.Confirm] -= offers
+	if offers > 0 {
+		s.Wait[gate.Confirm], _ = l.gate.QueueWait(s.QueuedBy[gate.Confirm])
+	}
 	return s
 }
 

@@ -138,8 +138,8 @@ func TestBacklog_CustomersWhoArePresentGoFirst_AndOffersAreNoCustomers(t *testin
 	withBacklog(t, func(t *testing.T, r *backlogRig) {
 		all := r.accept(1, 40)
 		time.Sleep(time.Second)
-		if s := r.nodes[0].Status(); s.Gate.Queued != 0 || s.Gate.QueuedBy[gate.Confirm] != 0 || s.Backlog.Length < 30 {
-			t.Errorf("%d customers wait, beside a backlog of %d", s.Gate.Queued, s.Backlog.Length)
+		if s := r.nodes[0].Status(); s.Gate.Queued != 0 || s.Gate.QueuedBy[gate.Confirm] != 0 || s.Gate.Wait[gate.Confirm] != 0 || s.Backlog.Length < 30 {
+			t.Errorf("%d customers wait for %v, beside a backlog of %d", s.Gate.Queued, s.Gate.Wait[gate.Confirm], s.Backlog.Length)
 		}
 		last := all[len(all)-1]
 		queued, err := r.nodes[3].QueuedOf(last.Customer)
