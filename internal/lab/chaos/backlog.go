@@ -112,7 +112,7 @@ func (b *backlog) judge(run time.Duration) error {
 // mayStopAccepted has some accepted payments cancelled by their customer or partner, or their customer blocked. Others sign out,
 // which stops nothing.
 func (q *queued) mayStopAccepted() {
-	switch q.load.rng.IntN(16) {
+	switch q.load.rng.IntN(8) {
 	case 0:
 		q.cancelOnPage()
 	case 1:
