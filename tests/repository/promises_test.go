@@ -31,8 +31,8 @@ func TestEveryPromiseHasTestsThatBearItsName(t *testing.T) {
 			}
 		}
 	}
-	if rows != 13 {
-		t.Errorf("the table has %d invariants, there are 13", rows)
+	if rows != 14 {
+		t.Errorf("the table has %d invariants, there are 14", rows)
 	}
 }
 
@@ -42,13 +42,13 @@ func TestEveryRuleHasTestsThatBearItsNumber(t *testing.T) {
 	_, rules, _ := strings.Cut(text, "## The rules that keep money safe")
 	rules, _, _ = strings.Cut(rules, "\n## ")
 	folders := regexp.MustCompile("`([^`]+)`")
-	all := regexp.MustCompile(`(?ms)^(\d)\. .*?\((`+"`[^)]*`"+`)\)$`).FindAllStringSubmatch(rules, -1)
-	if len(all) != 9 {
-		t.Errorf("%d rules name the packages that hold their tests, there are 9", len(all))
+	all := regexp.MustCompile(`(?ms)^(\d+)\. .*?\((`+"`[^)]*`"+`)\)$`).FindAllStringSubmatch(rules, -1)
+	if len(all) != 10 {
+		t.Errorf("%d rules name the packages that hold their tests, there are 10", len(all))
 	}
 	for _, rule := range all {
 		for _, m := range folders.FindAllStringSubmatch(rule[2], -1) {
-			if !bears(t, m[1], "func TestRule"+rule[1]) {
+			if !bears(t, m[1], "func TestRule"+rule[1]+"_") {
 				t.Errorf("docs/internals/architecture.md says that tests of rule %s are in %s; no test of `make test` there bears its number", rule[1], m[1])
 			}
 		}

@@ -228,9 +228,15 @@ func TestEverythingIsBounded_VisitorsOrdersAndRefunds(t *testing.T) {
 }
 
 func TestEveryRejectionIsExplained(t *testing.T) {
-	notRejections := []journal.Reason{journal.ReasonNoAnswer, journal.ReasonCoreUncertain, journal.ReasonCoreDiffers, journal.ReasonRestored}
+	notRejections := []journal.Reason{
+		journal.ReasonNoAnswer, journal.ReasonCoreUncertain, journal.ReasonCoreDiffers, journal.ReasonRestored, journal.ReasonAccepted,
+	}
+	shownAsDeclined := []journal.Reason{journal.ReasonAccessEnded, journal.ReasonTOTPLimit}
 	for r := journal.ReasonDeclined; !strings.HasPrefix(r.String(), "reason("); r++ {
-		if !slices.Contains(notRejections, r) && english.say("reason-"+r.String())+english.say("refund-"+r.String()) == "" {
+		if slices.Contains(notRejections, r) || slices.Contains(shownAsDeclined, r) {
+			continue
+		}
+		if english.say("reason-"+r.String())+english.say("refund-"+r.String()) == "" {
 			t.Errorf("no text for %s", r)
 		}
 	}

@@ -169,6 +169,7 @@ var texts = map[string]struct{ english, chinese string }{
 		"这笔付款会超过您在银行设置的每日限额，本次未扣款。您可以在银行的安全设置中修改限额。",
 	},
 	"reason-customer-blocked": {"Your bank allows no payments from your account at the moment. Nothing was charged. Call your bank.", "银行目前不允许从您的账户付款，本次未扣款。请致电银行。"},
+	"reason-partner-locked":   {"The bank has stopped payments to this shop. Nothing was charged.", "银行已暂停向本店付款，本次未扣款。"},
 	"reason-risk-denied":      {"Your bank has declined this payment. Nothing was charged. Call your bank.", "银行拒绝了这笔付款，本次未扣款。请致电银行。"},
 	"reason-account-removed": {
 		"The account that you have linked is no longer available. Nothing was charged. Pay by net-banking, or unlink it and link another one.",
