@@ -39,17 +39,26 @@ func (b *Bank) createBookBy(key string, within time.Duration) flow.Created {
 func (b *Bank) fillBacklog(n int) (waiting []flow.Created) {
 	b.T.Helper()
 	b.Faults(`{"capacity":1,"extraLatencyMillis":9000}`)
-	told := make([]flow.Told, n)
+	told := make(chan flow.Told, n)
 	created := make([]flow.Created, n)
 	for i := range n {
 		created[i] = b.createBookBy(fmt.Sprint("later-", i), 7*time.Minute)
-		go func() { told[i], _ = b.Customer(i).Pay(created[i].Link, false) }()
+		customer := b.Customer(i)
+		go func() {
+			said, _ := customer.Pay(created[i].Link, false)
+			if i > 0 {
+				told <- said
+			}
+		}()
 		time.Sleep(10 * time.Millisecond)
 	}
 	time.Sleep(2500 * time.Millisecond)
-	for i := 1; i < n; i++ {
-		if told[i] != flow.ToldAccepted {
-			b.T.Fatalf("customer %d is told %q", i, told[i])
+	if len(told) != n-1 {
+		b.T.Fatalf("%d of %d customers have an answer", len(told), n-1)
+	}
+	for range n - 1 {
+		if said := <-told; said != flow.ToldAccepted {
+			b.T.Fatalf("a customer is told %q", said)
 		}
 	}
 	return created[1:]
