@@ -5,6 +5,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/internal/waiting"
 )
 
 // Accept records a confirmation without a seat, if the payment's partner and the bank allow a later booking. The leader then
@@ -19,7 +20,10 @@ func (n *Node) Accept(x Confirmation) (Confirmed, error) {
 	}
 	cmd := &journal.Command{Id: newCommandID(), Body: &command.Command_Accept{Accept: &command.Accept{Confirmation: n.authorisation(&x, x.Payment[:], 0)}}}
 	budget, now := min(x.Budget, BudgetMax), n.clock.elapsed()
-	c := &call{kind: kindCommand, cmd: cmd, size: sizeInEntry(cmd), created: now, deadline: now + budget, began: x.Began, wake: make(chan struct{}, 1)}
+	c := &call{
+		kind: kindCommand, cmd: cmd, size: sizeInEntry(cmd), created: now, deadline: now + budget, began: x.Began, deferrable: x.Deferrable,
+		wake: make(chan struct{}, 1),
+	}
 	if c.size > commandBytesMax {
 		return Confirmed{}, ErrTooLarge
 	}
@@ -38,8 +42,19 @@ func (n *Node) Accept(x Confirmation) (Confirmed, error) {
 
 // Accepts reports whether Accept would try to accept a confirmation of this payment now. It costs one atomic read.
 func (n *Node) Accepts(p *journal.Payment) bool {
-	left := time.Duration(p.BookBy-n.Now()) * time.Millisecond
-	return left >= AcceptMargin && n.Line().Accepts
+	line := n.lineState.Load()
+	return p.BookBy != 0 && line.Accepts && waiting.MayAccept(line.forecast(), n.untilBookBy(p))
+}
+
+// Deferrable reports whether a customer who begins to sign in now can count on Accept, and so needs no room at the core. It
+// costs one atomic read.
+func (n *Node) Deferrable(p *journal.Payment) bool {
+	line := n.lineState.Load()
+	return p.BookBy != 0 && line.Accepts && waiting.MayDefer(line.forecast(), n.untilBookBy(p))
+}
+
+func (n *Node) untilBookBy(p *journal.Payment) time.Duration {
+	return time.Duration(p.BookBy-n.Now()) * time.Millisecond
 }
 
 // BookLater returns how far away the leader lets a payment's bookBy be, or 0 while bookBy is to be ignored.

@@ -83,6 +83,8 @@ type Confirmation struct {
 	Wait time.Duration
 	// Began is when the customer's flow began, for the waiting line; 0 if unknown.
 	Began journal.Millis
+	// Deferrable says that the customer was let in because of Node.Deferrable, so that the waiting room has not planned a seat.
+	Deferrable bool
 }
 
 // Confirmed is what is known when Confirm returns.

@@ -36,22 +36,23 @@ const (
 
 // call is one request on its way through the leader. Fields without a comment are set before the call is pushed.
 type call struct {
-	kind     kind
-	urgent   bool // packed before other calls: grants, outcomes, decisions of the resolver
-	internal bool // nobody waits for it; it is repeated until its result is definite
-	queued   bool // a confirmation of this process with Confirmation.Wait
-	class    gate.Class
-	tier     uint8
-	partner  uint32
-	weight   float64
-	cmd      *journal.Command
-	size     int // of cmd in an entry, including tag and length
-	payment  journal.PaymentID
-	customer journal.CustomerID // of kindApplied: whose queued confirmations to list
-	created  gate.Time          // when the caller made it
-	deadline gate.Time          // when the caller gives up
-	within   time.Duration      // how soon an answer is wanted once the call is offered; 0: by the deadline
-	began    journal.Millis     // when the customer's flow began; 0 if unknown
+	kind       kind
+	urgent     bool // packed before other calls: grants, outcomes, decisions of the resolver
+	internal   bool // nobody waits for it; it is repeated until its result is definite
+	queued     bool // a confirmation of this process with Confirmation.Wait
+	class      gate.Class
+	tier       uint8
+	partner    uint32
+	weight     float64
+	cmd        *journal.Command
+	size       int // of cmd in an entry, including tag and length
+	payment    journal.PaymentID
+	customer   journal.CustomerID // of kindApplied: whose queued confirmations to list
+	created    gate.Time          // when the caller made it
+	deadline   gate.Time          // when the caller gives up
+	within     time.Duration      // how soon an answer is wanted once the call is offered; 0: by the deadline
+	began      journal.Millis     // when the customer's flow began; 0 if unknown
+	deferrable bool               // see Confirmation.Deferrable
 
 	stage atomic.Uint32
 

@@ -43,8 +43,6 @@ const (
 	QueueLostAfter = 1500 * time.Millisecond
 	// QueueAskWait is how long AwaitQueued waits for an answer of a leader. It is longer than an election takes.
 	QueueAskWait = 3 * time.Second
-	// AcceptMargin is how much time must be left until a payment's bookBy for its confirmation to be accepted.
-	AcceptMargin = 5 * time.Minute
 	// BookLaterMax bounds Config.BookLater.
 	BookLaterMax = 24 * time.Hour
 	// ExpressBudget is the longest that a debit or refund waits for its outcome. It ends well before

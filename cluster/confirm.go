@@ -39,7 +39,8 @@ func (n *Node) confirm(x *Confirmation) (Confirmed, error) {
 	now := n.clock.elapsed()
 	c := &call{
 		kind: kindAuthorise, urgent: true, queued: x.Wait > 0, class: gate.Confirm, tier: x.Tier, partner: uint32(x.Partner),
-		weight: weightDebit, payment: x.Payment, created: now, deadline: now + budget, within: within, began: x.Began, wake: make(chan struct{}, 1),
+		weight: weightDebit, payment: x.Payment, created: now, deadline: now + budget, within: within, began: x.Began, deferrable: x.Deferrable,
+		wake: make(chan struct{}, 1),
 	}
 	w := &waiter{id: x.Payment, outcome: true, wake: c.wake}
 	// Register first, then look the payment up: so a change between the two cannot be missed.

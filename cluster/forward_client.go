@@ -162,7 +162,7 @@ func (f *forwarder) room() int {
 func (l *leader) encodeCall(c *call) *wire.Message {
 	w := &wire.Call{
 		Id: c.id, Kind: wireKinds[c.kind], Urgent: c.urgent, Class: uint32(c.class), Tier: uint32(c.tier), Partner: c.partner, Weight: c.weight,
-		BudgetUs: stream.Micros(c.deadline - l.now), WithinUs: stream.Micros(c.within), BeganMs: int64(c.began), SentUs: stream.Micros(l.now),
+		BudgetUs: stream.Micros(c.deadline - l.now), WithinUs: stream.Micros(c.within), BeganMs: int64(c.began), Deferrable: c.deferrable, SentUs: stream.Micros(l.now),
 	}
 	if c.internal {
 		w.BudgetUs = stream.Micros(WaitMax)

@@ -36,7 +36,7 @@ func decodeCall(peer stream.Identity, m *wire.Call, now gate.Time) *call {
 	c := &call{
 		urgent: m.Urgent, class: gate.Class(min(m.Class, uint32(gate.Classes-1))), tier: uint8(min(m.Tier, gate.Tiers-1)),
 		partner: m.Partner, weight: m.Weight, deadline: min(max(stream.Duration(m.BudgetUs), 0), QueueWaitMax),
-		within: max(stream.Duration(m.WithinUs), 0), began: journal.Millis(max(m.BeganMs, 0)), remote: rc,
+		within: max(stream.Duration(m.WithinUs), 0), began: journal.Millis(max(m.BeganMs, 0)), deferrable: m.Deferrable, remote: rc,
 	}
 	switch m.Kind {
 	case wire.Kind_KIND_SEAT:

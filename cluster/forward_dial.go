@@ -135,7 +135,7 @@ func (n *Node) identity() stream.Identity {
 func (n *Node) heartbeat(term uint64) func() *wire.Message {
 	flows := n.flowsCounted
 	return func() *wire.Message {
-		h := &wire.Heartbeat{Term: term, Applied: n.log.Stats().AppliedIndex, Flows: flows()}
+		h := &wire.Heartbeat{Term: term, Applied: n.log.Stats().AppliedIndex, Flows: flows(), DeferrableFlows: n.deferrableFlows.Load()}
 		flows = n.flows.Load
 		n.addTime(h)
 		n.addHealth(h)

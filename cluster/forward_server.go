@@ -31,8 +31,8 @@ type followerSession struct {
 	shedding       [gate.Classes]uint64 // as last sent
 	line           Line                 // as last sent
 	hasHeartbeat   bool                 // a heartbeat has been received
-	flows          uint64               // flows that it reports to have let in without a place in the line
-	flowsTaken     uint64               // part of flows that this leader has counted
+	flows          flowCount            // flows that it reports to have let in without a place in the line
+	deferrable     flowCount            // the same for deferrable flows
 	signIns        float64              // passwords that it reports to be able to check per second
 	steps          nodeSteps            // its password checks and messages
 	presence       presence.ByLane      // customers in line who poll there; nil if it has not reported them

@@ -8,6 +8,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/internal/waiting"
 )
 
 // The leader books the backlog by keeping some offers of each partner in the gate. An offer gets its payment only with its
@@ -17,6 +18,9 @@ const (
 	partnerOffersMax = 128
 	// offersMax is shared among the partners, so that most of the gate's queue stays free for customers. Each gets at least one.
 	offersMax = 512
+	// throttleMemory is how long the throttle outlasts the backlog. A core that fails at once keeps the backlog empty. But without
+	// payments, no try could show that it is well again.
+	throttleMemory = time.Minute
 )
 
 // BacklogStop says why the backlog does not move.
@@ -40,6 +44,10 @@ type BacklogStatus struct {
 	Stop BacklogStop
 	// Paused are the partners whose payments are tried singly, because the core has approved none of their last ones.
 	Paused []journal.PartnerID
+	// Forecast is Line.Forecast.
+	Forecast time.Duration
+	// Late are the partners that have payments which may not be booked by their bookBy.
+	Late []journal.PartnerID
 }
 
 // backlogController is the leader's part of the backlog. Each leadership starts with a new one.
@@ -49,7 +57,9 @@ type backlogController struct {
 	length   int                  // as last read
 	closed   bool                 // operators have closed the gate to the offers
 	stop     BacklogStop
-	pace     throttle // of all partners
+	usedAt   gate.Time        // when there last was a backlog
+	movedAt  gate.Time        // when stop was last BacklogMoves
+	pace     waiting.Throttle // of all partners
 	partners map[journal.PartnerID]*partnerBacklog
 	lastTry  journal.PartnerID // who has had the last offer, so that scarce ones rotate
 }
@@ -58,7 +68,7 @@ type backlogController struct {
 type partnerBacklog struct {
 	length int     // as last read
 	calls  []*call // offers, and grants that the core has not answered
-	pace   throttle
+	pace   waiting.Throttle
 }
 
 // offers counts the calls that wait for a seat.
@@ -75,8 +85,9 @@ func (p *partnerBacklog) offers() (n int) {
 func (c *call) booksBacklog() bool { return c.cmd.GetBook() != nil }
 
 func (l *leader) startBacklog() {
-	l.backlog = backlogController{pace: newThrottle(), partners: make(map[journal.PartnerID]*partnerBacklog)}
+	l.backlog = backlogController{pace: waiting.NewThrottle(), partners: make(map[journal.PartnerID]*partnerBacklog)}
 	l.backlog.archive.began = l.n.clock.now()
+	l.backlog.movedAt = l.now - l.n.Line().Stopped // an outage outlasts a leader
 	l.n.backlog.Store(new(BacklogStatus))
 	l.readBacklog()
 }
@@ -87,6 +98,7 @@ func (l *leader) tickBacklog() {
 	l.readBacklog()
 	if b.length == 0 && l.n.cfg.BookLater == 0 {
 		b.stop = BacklogMoves
+		b.movedAt = l.now
 		l.withdrawOffers(b.partners)
 		return
 	}
@@ -94,11 +106,14 @@ func (l *leader) tickBacklog() {
 	level := l.gate.Level()[gate.Confirm]
 	reason, _ := level.Refuses(gate.Offer{Tier: gate.Tiers - 1, Weight: weightDebit, Budget: gate.BudgetMax, LetIn: true})
 	b.closed = reason == gate.Plan
-	if l.coreAway() && b.length > 0 && !b.pace.probing {
-		b.pace.trip(l.now)
+	if l.coreAway() && b.length > 0 && !b.pace.Probing() {
+		b.pace.Trip(l.now)
 		l.withdrawOffers(b.partners)
 	}
 	b.stop = l.backlogStop()
+	if b.stop == BacklogMoves {
+		b.movedAt = l.now
+	}
 	if !l.mayBook() {
 		l.withdrawOffers(b.partners)
 		return
@@ -116,7 +131,7 @@ func (l *leader) readBacklog() {
 		b.guard = m.BacklogGuard()
 		for id, length := range m.Backlogs {
 			if b.partners[id] == nil {
-				b.partners[id] = &partnerBacklog{pace: newThrottle()}
+				b.partners[id] = &partnerBacklog{pace: waiting.NewThrottle()}
 			}
 			b.partners[id].length = length
 			b.length += length
@@ -128,8 +143,10 @@ func (l *leader) readBacklog() {
 			delete(b.partners, id)
 		}
 	}
-	if len(b.partners) == 0 { // no try could show that the core is well again
-		b.pace = newThrottle()
+	if len(b.partners) > 0 {
+		b.usedAt = l.now
+	} else if l.now-b.usedAt > throttleMemory {
+		b.pace = waiting.NewThrottle()
 	}
 }
 
@@ -151,7 +168,7 @@ func (l *leader) backlogStop() BacklogStop {
 		return BacklogClock
 	case b.closed:
 		return BacklogClosed
-	case b.pace.probing || l.coreAway():
+	case b.pace.Probing() || l.coreAway():
 		return BacklogCore
 	}
 	return BacklogMoves
@@ -172,8 +189,12 @@ func (l *leader) bookLater() time.Duration {
 	return l.n.cfg.BookLater
 }
 
-// accepts reports whether confirmations may join the backlog now.
-func (l *leader) accepts() bool { return l.bookLater() > 0 && l.backlogStop() == BacklogMoves }
+// accepts reports whether confirmations may join the backlog now. Of all reasons why it stands, only an outage of the core is
+// expected to end by itself, and leaves the journal fit to pay.
+func (l *leader) accepts() bool {
+	stop := l.backlogStop()
+	return l.bookLater() > 0 && (stop == BacklogMoves || stop == BacklogCore)
+}
 
 // renewOffers gives the partners one offer each in turn, as long as they have payments and the throttles have room.
 func (l *leader) renewOffers() {
@@ -185,9 +206,9 @@ func (l *leader) renewOffers() {
 	wanted, calls := make(map[journal.PartnerID]int, len(ids)), 0
 	for id, p := range b.partners {
 		calls += len(p.calls)
-		wanted[id] = min(min(p.length, share)-p.offers(), p.pace.room(l.now, len(p.calls)))
+		wanted[id] = min(min(p.length, share)-p.offers(), p.pace.Room(l.now, len(p.calls)))
 	}
-	for room := b.pace.room(l.now, calls); room > 0; {
+	for room := b.pace.Room(l.now, calls); room > 0; {
 		if ids = slices.DeleteFunc(ids, func(id journal.PartnerID) bool { return wanted[id] <= 0 }); len(ids) == 0 {
 			return
 		}
@@ -249,7 +270,7 @@ func (l *leader) withdrawOffers(of map[journal.PartnerID]*partnerBacklog) {
 // noteAcceptance counts an accepted payment's customer in the waiting room, and has the payment offered in this turn.
 func (l *leader) noteAcceptance(c *call) {
 	if x := c.cmd.GetAccept(); x != nil && c.result.Verdict == journal.Done && l.phase == ready {
-		l.noteConfirmation(x.Confirmation, c.began)
+		l.noteConfirmation(x.Confirmation, c)
 		l.nextFine = l.now
 	}
 }
@@ -263,14 +284,14 @@ func (l *leader) noteBooking(c *call, a *Answer) {
 		return
 	}
 	if a.Word == Approved {
-		b.pace.approved()
-		p.pace.approved()
+		b.pace.Approved()
+		p.pace.Approved()
 		return
 	}
-	if isTechnical(a) && b.pace.failed(l.now) {
+	if isTechnical(a) && b.pace.Failed(l.now) {
 		l.withdrawOffers(b.partners)
 	}
-	if p.pace.failed(l.now) {
+	if p.pace.Failed(l.now) {
 		l.withdrawOffers(map[journal.PartnerID]*partnerBacklog{id: p})
 	}
 }
@@ -292,22 +313,12 @@ func (l *leader) waitingOffers() (n int) {
 	return n
 }
 
-// unoffered counts the payments that wait only for their turn, and have no offer yet.
-func (b *backlogController) unoffered() (n int) {
-	for _, p := range b.partners {
-		if b.stop == BacklogMoves && !p.pace.probing {
-			n += max(p.length-p.offers(), 0)
-		}
-	}
-	return n
-}
-
 // publishBacklog publishes the leader's part of BacklogStatus, and logs a new reason why the backlog does not move.
 func (l *leader) publishBacklog() {
 	b := &l.backlog
-	status := BacklogStatus{Stop: b.stop}
+	status := BacklogStatus{Stop: b.stop, Forecast: l.n.Line().Forecast, Late: l.latePartners()}
 	for id, p := range b.partners {
-		if p.pace.probing {
+		if p.pace.Probing() {
 			status.Paused = append(status.Paused, id)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/internal/waiting"
 )
 
 // backlogRig is a cluster with workers that books later. Its archive is simulated, and its core takes a second for a payment.
@@ -203,9 +204,7 @@ func TestBacklog_ASickCoreDoesNotUseItUp(t *testing.T) {
 				all := r.accept(1, 100)
 				r.answerWith(sick)
 				time.Sleep(2 * time.Minute)
-				if got, _ := r.nodes[0].Accept(r.attempt(0, 1)); got.Verdict != journal.Held {
-					t.Errorf("a new payment is %v", got.Verdict)
-				}
+				all = append(all, r.accept(1, 5)...)
 				r.answerWith(script{work: 100 * time.Millisecond})
 				time.Sleep(80 * time.Second)
 				settled, rejected := r.count(all, journal.StateSettled), r.count(all, journal.StateRejected)
@@ -216,7 +215,7 @@ func TestBacklog_ASickCoreDoesNotUseItUp(t *testing.T) {
 		})
 	}
 	const seats, tries = 2, 7 // in two minutes
-	f("it answers 91", script{work: time.Millisecond, decline: "91"}, failuresMax+seats+tries)
+	f("it answers 91", script{work: time.Millisecond, decline: "91"}, waiting.FailuresMax+seats+tries)
 	f("it is silent", script{lose: true}, 2*seats+tries)
 }
 
@@ -251,7 +250,7 @@ func TestBacklog_DeclinesPauseOnlyTheirPartner(t *testing.T) {
 		if r.count(others, journal.StateSettled) != len(others) || s.Stop != BacklogMoves || !slices.Equal(s.Paused, []journal.PartnerID{1}) {
 			t.Errorf("%d of the other partner's payments are settled; status %+v", r.count(others, journal.StateSettled), s)
 		}
-		if n := r.count(declined, journal.StateRejected); n < failuresMax || n > failuresMax+6 {
+		if n := r.count(declined, journal.StateRejected); n < waiting.FailuresMax || n > waiting.FailuresMax+6 {
 			t.Errorf("%d are rejected", n)
 		}
 	})
@@ -274,7 +273,7 @@ func TestBacklog_SomeDeclinesPauseNobody(t *testing.T) {
 	})
 }
 
-func TestBacklog_NeedsFiveMinutes(t *testing.T) {
+func TestBacklog_NeedsAMinute(t *testing.T) {
 	withBacklog(t, func(t *testing.T, r *backlogRig) {
 		f := func(bookBy time.Duration, want journal.Verdict) {
 			t.Helper()
@@ -284,8 +283,8 @@ func TestBacklog_NeedsFiveMinutes(t *testing.T) {
 			}
 		}
 		f(0, journal.Held)
-		f(AcceptMargin-time.Second, journal.Held)
-		f(AcceptMargin+time.Second, journal.Done)
+		f(waiting.AcceptMargin-time.Second, journal.Held)
+		f(waiting.AcceptMargin+time.Second, journal.Done)
 	})
 }
 

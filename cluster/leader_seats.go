@@ -55,7 +55,7 @@ func (l *leader) offer(c *call) {
 			l.indexByCustomer(c)
 		}
 		if l.letIn(c.class) {
-			l.noteConfirmation(c.cmd.GetAuthorise(), c.began)
+			l.noteConfirmation(c.cmd.GetAuthorise(), c)
 		}
 	}
 	l.offerToGate(c)

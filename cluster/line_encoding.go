@@ -43,6 +43,7 @@ func encodeLine(l *Line) *wire.Line {
 		Closed: l.Closed, WatermarkMs: int64(l.Watermark), Waiting: uint32(min(l.Waiting, math.MaxInt32)),
 		PerSecond: l.Pace.PerSecond, Guessed: l.Pace.Guessed, SlowForMs: l.Pace.SlowFor.Milliseconds(), Then: l.Pace.Then,
 		Passwords: l.Passwords, ProviderFull: l.ProviderFull, BookLaterMs: l.BookLater.Milliseconds(), Accepts: l.Accepts,
+		Bypass: l.Bypass, ForecastS: uint32(l.Forecast / time.Second), StoppedS: uint32(l.Stopped / time.Second), IncomingS: uint32(l.incoming / time.Second),
 	}
 }
 
@@ -52,7 +53,8 @@ func decodeLine(w *wire.Line, last *waiting.Lanes) (l Line, err error) {
 		Closed: w.GetClosed(), Watermark: journal.Millis(w.GetWatermarkMs()), Waiting: int(w.GetWaiting()), Passkeys: w.GetPasskeys(),
 		Pace: pacing.Pace{PerSecond: w.GetPerSecond(), Guessed: w.GetGuessed(), SlowFor: time.Duration(w.GetSlowForMs()) * time.Millisecond, Then: w.GetThen()},
 		Fair: w.GetFair(), WaitMax: time.Duration(w.GetWaitMaxMs()) * time.Millisecond,
-		Passwords: w.GetPasswords(), ProviderFull: w.GetProviderFull(), Accepts: w.GetAccepts(),
+		Passwords: w.GetPasswords(), ProviderFull: w.GetProviderFull(), Accepts: w.GetAccepts(), Bypass: w.GetBypass(),
+		Forecast: decodeSeconds(w.GetForecastS()), Stopped: decodeSeconds(w.GetStoppedS()), incoming: decodeSeconds(w.GetIncomingS()),
 		BookLater: time.Duration(min(max(w.GetBookLaterMs(), 0), BookLaterMax.Milliseconds())) * time.Millisecond,
 	}
 	valid := func(x float64) bool { return x >= 0 && x <= signInsMax }
@@ -68,6 +70,11 @@ func decodeLine(w *wire.Line, last *waiting.Lanes) (l Line, err error) {
 		l.Lanes = cmp.Or(l.Lanes, last)
 	}
 	return l, err
+}
+
+// decodeSeconds cuts a time to a year, so that sums of several cannot overflow.
+func decodeSeconds(s uint32) time.Duration {
+	return min(time.Duration(s)*time.Second, 365*24*time.Hour)
 }
 
 func encodeTurns(turns *[pacing.GroupsMax]pacing.Turn) (all []*wire.Turn) {

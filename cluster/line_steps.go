@@ -33,7 +33,7 @@ type StepLoad struct {
 // StepLoads is what a node tells the waiting room.
 type StepLoads struct {
 	Passwords, Messages StepLoad
-	// Customers who were let in since the node started, except those who went past a closed line.
+	// Customers who were let in since the node started, except those who went past a closed line because they need no password.
 	WithSession, WithoutSession uint64
 
 	HasProvider  bool   // The node is set up for an identity provider.
@@ -202,9 +202,8 @@ func (l *leader) passRoom(waiting int) {
 	if !allReportBacklog { // a node of an earlier version refuses passwords instead
 		signIns = passwords.perSecond()
 	}
-	load := l.gate.Load()
-	load.FlowQueue += weightDebit * float64(l.backlog.unoffered()) // so the room calls fewer, and the backlog stays short
-	lc.room.Pass(l.now, load, waiting, signIns)
+	lc.room.SetBacklog(l.backlogForRoom())
+	lc.room.Pass(l.now, l.gate.Load(), waiting, signIns)
 }
 
 // noteStep records at which node a customer has signed in or asked for a code, and how long a trip to the identity provider took.

@@ -6,6 +6,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 // Line is what every node knows of the waiting room's line. All of it is committed or was measured by the leader.
@@ -24,7 +25,16 @@ type Line struct {
 	ProviderFull bool // As many have been sent to the identity provider as its pace allows, whether the line is closed or not.
 
 	BookLater time.Duration // How far away a payment's bookBy may be; 0 means that it is ignored.
-	Accepts   bool          // Confirmations may join the backlog now.
+	Accepts   bool          // Confirmations may join the backlog now, as far as the forecast allows.
+	Bypass    bool          // The line is closed, but not to deferrable customers.
+	// Forecast is how long an accepted payment is expected to wait at most, in whole seconds. It includes Stopped.
+	Forecast time.Duration
+	Stopped  time.Duration // For how long the backlog has not moved, in whole seconds.
+	incoming time.Duration // What the deferrable customers who have come in will add to Forecast.
+}
+
+func (l *Line) forecast() *pacing.Forecast {
+	return &pacing.Forecast{Wait: l.Forecast, Stopped: l.Stopped, Incoming: l.incoming}
 }
 
 // Outlook returns what customers can expect in a lane. The zero lane is that of visitors without a payment.
@@ -42,6 +52,9 @@ func (n *Node) Line() Line { return *n.lineState.Load() }
 // FlowBegan counts a flow that was let in while the line was open. The leader learns of it with the next heartbeat, so
 // that it can close the line in time.
 func (n *Node) FlowBegan() { n.flows.Add(1) }
+
+// DeferrableFlowBegan is FlowBegan for a flow that was let in without a turn because of Deferrable, also past a closed line.
+func (n *Node) DeferrableFlowBegan() { n.deferrableFlows.Add(1) }
 
 // flowsCounted returns how many of these flows a new leader need not count. Those that began since the last leader was
 // lost are still inside, unless that was long ago.

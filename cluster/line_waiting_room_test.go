@@ -344,8 +344,8 @@ func (r *testCluster) anyPlace(id journal.PaymentID) (journal.Place, bool) {
 func TestEverythingIsBounded_ImpossibleHeartbeatsAreRefused(t *testing.T) {
 	f := func(h *wire.Heartbeat) {
 		t.Helper()
-		fs := &followerSession{flows: 5, hasHeartbeat: true}
-		if err := fs.handleHeartbeat(h, 0); !errors.Is(err, stream.ErrFrame) || fs.flows != 5 || fs.signIns != 0 {
+		fs := &followerSession{flows: flowCount{reported: 5}, hasHeartbeat: true}
+		if err := fs.handleHeartbeat(h, 0); !errors.Is(err, stream.ErrFrame) || fs.flows.reported != 5 || fs.signIns != 0 {
 			t.Errorf("%v was accepted: %v", h, err)
 		}
 	}

@@ -231,7 +231,7 @@ func (m *metrics) line(n *Node) {
 	m.value("netbank_line_no_show_ratio", "Share of customers called from the line who do not come, 0 to 1.", n.whileLeading(func() float64 { return n.roomSnapshot.Load().NoShows }))
 	m.value("netbank_line_confirm_ratio", "Share of admitted customers who get as far as confirming, 0 to 1.", n.whileLeading(func() float64 { return n.roomSnapshot.Load().GoOn }))
 	m.add(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "netbank_line_flows_total", Help: "Customers admitted by this node without waiting in line."},
-		func() float64 { return float64(n.flows.Load()) }))
+		func() float64 { return float64(n.flows.Load() + n.deferrableFlows.Load()) }))
 	m.add(laneCollector{n})
 }
 

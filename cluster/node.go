@@ -40,38 +40,39 @@ type Node struct {
 	committing chan *entry // entries for the goroutine that waits for Raft; holds EntriesInFlight
 	resolver   *resolver
 
-	gateTerm       atomic.Uint64 // term of the open gate; 0 while this node must not grant
-	verifier       leaderVerifier
-	lag            replicationLag
-	health         atomic.Pointer[HealthStatus]
-	linkTerm       atomic.Uint64 // term of the leader at the other end of the stream; 0 without one
-	traffic        stream.Traffic
-	sessionCount   atomic.Int64  // number of nodes with a stream to this one
-	highestTerm    atomic.Uint64 // the highest term seen anywhere
-	appliedVersion atomic.Uint64 // the newest version of a batch that this node has applied since its start
-	commonVersion  atomic.Uint32 // leader.version, for other goroutines
-	oldNodes       oldNodes
-	lostAt         atomic.Int64 // when this node last lost its leader, by its monotonic clock; 0: never
-	shedding       [gate.Classes]atomic.Uint64
-	gateSnapshot   atomic.Pointer[gate.Snapshot]
-	coreStatus     atomic.Pointer[CoreStatus]
-	cutOff         atomic.Pointer[[]journal.NodeID] // other nodes that cannot reach the core, as seen by this leader
-	allCutOff      atomic.Bool                      // no node can reach the core, as seen by this leader
-	followers      atomic.Pointer[[]Follower]       // the nodes that follow this leader
-	leaderReport   atomic.Pointer[[]byte]           // the status report of this node's leader
-	lineState      atomic.Pointer[Line]
-	backlog        atomic.Pointer[BacklogStatus] // set before this node leads
-	archiveWorks   atomic.Bool
-	capacity       atomic.Pointer[capacity.Report]
-	roomSnapshot   atomic.Pointer[gate.RoomSnapshot]
-	flows          atomic.Uint64 // flows let in without a place in the line
-	flowsLost      atomic.Uint64 // how many these were when this node last lost its leader
-	presence       presence.Tracker
-	refusals       refusalCounts
-	debitRefusals  lastRefusals
-	executors      atomic.Int64 // payments between their permission to be sent and the end of their call
-	queued         atomic.Int64 // confirmations in Confirm that have a Wait
-	noticed        chan struct{}
+	gateTerm        atomic.Uint64 // term of the open gate; 0 while this node must not grant
+	verifier        leaderVerifier
+	lag             replicationLag
+	health          atomic.Pointer[HealthStatus]
+	linkTerm        atomic.Uint64 // term of the leader at the other end of the stream; 0 without one
+	traffic         stream.Traffic
+	sessionCount    atomic.Int64  // number of nodes with a stream to this one
+	highestTerm     atomic.Uint64 // the highest term seen anywhere
+	appliedVersion  atomic.Uint64 // the newest version of a batch that this node has applied since its start
+	commonVersion   atomic.Uint32 // leader.version, for other goroutines
+	oldNodes        oldNodes
+	lostAt          atomic.Int64 // when this node last lost its leader, by its monotonic clock; 0: never
+	shedding        [gate.Classes]atomic.Uint64
+	gateSnapshot    atomic.Pointer[gate.Snapshot]
+	coreStatus      atomic.Pointer[CoreStatus]
+	cutOff          atomic.Pointer[[]journal.NodeID] // other nodes that cannot reach the core, as seen by this leader
+	allCutOff       atomic.Bool                      // no node can reach the core, as seen by this leader
+	followers       atomic.Pointer[[]Follower]       // the nodes that follow this leader
+	leaderReport    atomic.Pointer[[]byte]           // the status report of this node's leader
+	lineState       atomic.Pointer[Line]
+	backlog         atomic.Pointer[BacklogStatus] // set before this node leads
+	archiveWorks    atomic.Bool
+	capacity        atomic.Pointer[capacity.Report]
+	roomSnapshot    atomic.Pointer[gate.RoomSnapshot]
+	flows           atomic.Uint64 // flows let in without a place in the line
+	flowsLost       atomic.Uint64 // how many these were when this node last lost its leader
+	deferrableFlows atomic.Uint64 // the same as flows, for those whose payments can be booked later
+	presence        presence.Tracker
+	refusals        refusalCounts
+	debitRefusals   lastRefusals
+	executors       atomic.Int64 // payments between their permission to be sent and the end of their call
+	queued          atomic.Int64 // confirmations in Confirm that have a Wait
+	noticed         chan struct{}
 
 	executions    chan execution // unbuffered; to the executors' goroutines that are idle
 	idleExecutors atomic.Int64

@@ -31,7 +31,7 @@ var (
 // Trip is a browser's way to the identity provider and back. It travels sealed, as OAuth's state, so any node can take the return.
 type Trip struct {
 	From string // address of the page at which it began, of at most 1,000 bytes
-	Pass Pass   // of the waiting room; only In and Began are kept
+	Pass Pass   // of the waiting room; only In, Deferrable and Began are kept
 	// SealTrip sets the rest.
 	Departed time.Time
 	secrets  [tripSecretsSize]byte
@@ -77,7 +77,10 @@ func (r *KeyRing) SealTrip(t *Trip, browser []byte) (string, error) {
 	sum := sha256.Sum256(browser)
 	copy(t.secrets[:tripBrowserSize], sum[:])
 	in := byte(0)
-	if t.Pass.In {
+	switch {
+	case t.Pass.In && t.Pass.Deferrable:
+		in = 2
+	case t.Pass.In:
 		in = 1
 	}
 	b := binary.BigEndian.AppendUint64(memory.plain[:0], uint64(t.Departed.UnixMilli()))
@@ -98,7 +101,7 @@ func (r *KeyRing) OpenTrip(token []byte) (*Trip, error) {
 	}
 	return &Trip{
 		Departed: time.UnixMilli(int64(binary.BigEndian.Uint64(b))),
-		Pass:     Pass{In: b[8] == 1, Began: time.UnixMilli(int64(binary.BigEndian.Uint64(b[9:])))},
+		Pass:     Pass{In: b[8] > 0, Deferrable: b[8] == 2, Began: time.UnixMilli(int64(binary.BigEndian.Uint64(b[9:])))},
 		secrets:  [tripSecretsSize]byte(b[17:]),
 		From:     string(b[tripFixedSize:]),
 	}, nil

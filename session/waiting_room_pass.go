@@ -19,6 +19,8 @@ type Pass struct {
 	PasskeyOnly bool
 	// NoProvider says that the customer was let in without a turn, which is valid for a password, but not for the identity provider.
 	NoProvider bool
+	// Deferrable says that the customer was let in because the payment can be booked later.
+	Deferrable bool
 	// Began is when the customer was let in, to the millisecond.
 	Began time.Time
 	// Since is the first visit of a waiting customer, or the last use of the pass, to the millisecond.
@@ -29,7 +31,7 @@ type Pass struct {
 
 // The content of a pass, big-endian:
 //
-//	0: waits, 1: in, 2: in with a passkey only, 3: in without the provider (1) | payment (16) | since, ms (8) | began, ms (8) | from, s (4) | to, s (4)
+//	0: waits, 1: in, 2: in with a passkey only, 3: in without the provider, 4: in as deferrable (1) | payment (16) | since, ms (8) | began, ms (8) | from, s (4) | to, s (4)
 const passSize = 1 + 16 + 8 + 8 + 4 + 4
 
 var (
@@ -48,6 +50,8 @@ func (r *KeyRing) SealPass(p Pass) (string, error) {
 		in = 2
 	case p.In && p.NoProvider:
 		in = 3
+	case p.In && p.Deferrable:
+		in = 4
 	case p.In:
 		in = 1
 	}
@@ -65,11 +69,12 @@ func (r *KeyRing) OpenPass(token []byte) (p Pass, err error) {
 	memory := scratches.Get().(*scratch)
 	defer scratches.Put(memory)
 	b, err := r.open(&passKind, token, memory, r.now())
-	if err != nil || len(b) != passSize || b[0] > 3 {
+	if err != nil || len(b) != passSize || b[0] > 4 {
 		return Pass{}, ErrPass
 	}
 	p.In, p.PasskeyOnly = b[0] > 0, b[0] == 2
 	p.NoProvider = b[0] == 3
+	p.Deferrable = b[0] == 4
 	copy(p.Payment[:], b[1:17])
 	p.Since = time.UnixMilli(int64(binary.BigEndian.Uint64(b[17:])))
 	p.Began = time.UnixMilli(int64(binary.BigEndian.Uint64(b[25:])))

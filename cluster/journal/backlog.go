@@ -232,6 +232,15 @@ func (m *Machine) OldestAccepted(partner PartnerID, skip func(PaymentID) bool) (
 	return PaymentID{}, false
 }
 
+// BookByOfEnds returns the bookBy of a partner's oldest and newest payment in the backlog, or 0 if it has none.
+func (m *Machine) BookByOfEnds(partner PartnerID) (oldest, newest Millis) {
+	list, ok := m.open.backlog.lists[partner]
+	if !ok {
+		return 0, 0
+	}
+	return m.open.cells.at(list.first).bookBy, m.open.cells.at(list.last).bookBy
+}
+
 // AcceptedOf returns a customer's payments in the backlog, newest first.
 func (m *Machine) AcceptedOf(customer CustomerID) (ids []PaymentID) {
 	for _, slot := range m.open.acceptedOf(customer) {

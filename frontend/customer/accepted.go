@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"netbank/cluster"
+	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/frontend/edge"
 	"netbank/frontend/web"
@@ -61,6 +62,7 @@ func (c *Pages) awaitReceipt(p *journal.Payment) {
 // the page asks.
 func (c *Pages) showAccepted(q *request) {
 	t := messagePage{tone: "wait", page: "accepted", more: []string{"accepted-next"}, order: true, cancel: true, still: true}
+	t.sentences = c.forecastSentences(q)
 	if back := c.back(q); back != "" {
 		t.primary = &web.Link{Href: back, Text: c.text(q, "back-to-merchant")}
 	}
@@ -74,6 +76,22 @@ func (c *Pages) showAccepted(q *request) {
 	waited := c.Bank.Now() - q.payment.Acceptance.At
 	t.pollAfter(int(min(max(waited/6000, queuePollSeconds), slowPollSeconds)), again)
 	c.showMessage(q, fasthttp.StatusOK, t)
+}
+
+// stoppedShownAfter is how long the backlog must have stood before customers are told. Shorter stops are part of normal running.
+const stoppedShownAfter = 10 * time.Second
+
+// forecastSentences say how long accepted payments wait. Without a leader that is not known.
+func (c *Pages) forecastSentences(q *request) []string {
+	if refusal, _ := c.Bank.Refused(gate.Confirm); refusal.Reason == gate.NoLeader {
+		return nil
+	}
+	line := c.Bank.Line()
+	if line.Stopped >= stoppedShownAfter {
+		return []string{c.text(q, "accepted-stopped")}
+	}
+	wait := line.Forecast.Truncate(time.Minute) + time.Minute
+	return []string{c.text(q, "accepted-forecast", "Wait", c.durationText(q, wait))}
 }
 
 // bookByRow says until when the payment may be booked. Every page that leads to its confirmation has it.

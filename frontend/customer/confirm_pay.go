@@ -68,7 +68,7 @@ func (c *Pages) pay(q *request) {
 	}
 	// If the gate refuses confirmations anyway, refuse before counting an attempt, unless an earlier click is still
 	// under way.
-	if refusal, refused := c.refusedOnceIn(gate.Confirm); refused && !c.Bank.Confirming(q.payment.ID) {
+	if refusal, refused := c.refusedOnceIn(q, gate.Confirm); refused && !c.Bank.Confirming(q.payment.ID) {
 		c.refuse(q, refusal, a.token)
 		return
 	}
@@ -95,7 +95,11 @@ func (c *Pages) authorise(q *request, a *challenge, proof *journal.Proof, starte
 		Payment: q.payment.ID, Customer: q.session.Customer, SessionEpoch: q.session.Epoch, SessionExpires: q.session.Expires(),
 		Amount: consent.Amount, CreditorAccount: consent.CreditorAccount, CreditorName: consent.CreditorName, DebtorAccount: consent.DebtorAccount,
 		Proof: *proof, TOTPMax: totpMax, KnownDevice: q.session.KnownDevice, Tier: q.session.Tier, Partner: q.payment.Partner,
-		Budget: ConfirmBudget - time.Since(started), Within: c.within(), Began: c.admittedAt(q),
+		Budget: ConfirmBudget - time.Since(started), Within: c.within(),
+	}
+	if pass, ok := c.pass(q); ok && pass.In {
+		x.Began = journal.MillisOf(pass.Began)
+		x.Deferrable = pass.Deferrable
 	}
 	end, ended := c.accept(q, x)
 	if !ended {

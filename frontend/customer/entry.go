@@ -63,7 +63,7 @@ func (c *Pages) entry(q *request) {
 	}
 	// Nobody should type a password only to be refused. The page that says so goes on by itself. But a short fault will
 	// probably be over by the time that the password is typed.
-	if refusal, refused := c.Bank.Refused(gate.SignIn); refused && closed(refusal.Reason.String()) && refusal.RetryAfter >= typingTime {
+	if refusal, refused := c.refusedFor(q, gate.SignIn); refused && closed(refusal.Reason.String()) && refusal.RetryAfter >= typingTime {
 		q.polls = true
 		c.refuse(q, refusal, "")
 		return
@@ -144,7 +144,7 @@ func (c *Pages) signIn(q *request) {
 
 // checkIfOpen is check, unless the gate refuses sign-ins.
 func (c *Pages) checkIfOpen(q *request, next string) {
-	if refusal, refused := c.refusedOnceIn(gate.SignIn); refused {
+	if refusal, refused := c.refusedOnceIn(q, gate.SignIn); refused {
 		c.refuse(q, refusal, "")
 		return
 	}

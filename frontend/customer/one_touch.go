@@ -71,7 +71,7 @@ func (c *Pages) payInOneTouch(q *request) {
 	c.paying.begin(id)
 	defer c.paying.end(id)
 	for _, class := range [...]gate.Class{gate.Confirm, gate.SignIn} {
-		if refusal, refused := c.refusedOnceIn(class); refused && !second {
+		if refusal, refused := c.refusedOnceIn(q, class); refused && !second {
 			c.refuse(q, refusal, "")
 			return
 		}

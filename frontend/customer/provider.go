@@ -121,7 +121,7 @@ func (c *Pages) departAfterLine(q *request) {
 	if !c.requireAdmission(q) {
 		return
 	}
-	if refusal, refused := c.refusedOnceIn(gate.SignIn); refused {
+	if refusal, refused := c.refusedOnceIn(q, gate.SignIn); refused {
 		c.refuse(q, refusal, "")
 		return
 	}
@@ -212,7 +212,7 @@ func (c *Pages) returnFromProvider(q *request) {
 	}
 	inTime := c.Bank.Now().Time().Sub(trip.Departed) < session.TripLifetime
 	if c.Line && trip.Pass.In && inTime {
-		c.storePass(q, session.Pass{Payment: q.payment.ID, In: true, Began: trip.Pass.Began})
+		c.storePass(q, session.Pass{Payment: q.payment.ID, In: true, Deferrable: trip.Pass.Deferrable, Began: trip.Pass.Began})
 	}
 	c.logProviderFailure(q, answer.failure)
 	tripUsed, reloaded := c.wasNoted(q, &answer)

@@ -34,10 +34,10 @@ const (
 // Queued returns the number of confirmations that wait at this node for a seat or an outcome. They are lost if it stops.
 func (c *Pages) Queued() int64 { return c.queued.Load() }
 
-// refusedOnceIn is Bank.Refused for a customer who was let in and has filled in a form. With a queue, an outage of the core
+// refusedOnceIn is refusedFor for a customer who was let in and has filled in a form. With a queue, an outage of the core
 // is no reason: a sign-in does not need the core, and the leader decides whether a confirmation waits for it.
-func (c *Pages) refusedOnceIn(class gate.Class) (cluster.Refusal, bool) {
-	refusal, refused := c.Bank.Refused(class)
+func (c *Pages) refusedOnceIn(q *request, class gate.Class) (cluster.Refusal, bool) {
+	refusal, refused := c.refusedFor(q, class)
 	outage := refusal.Reason == gate.Stalled || refusal.Reason == gate.Breaker
 	if outage && c.queue != nil {
 		return cluster.Refusal{}, false

@@ -42,7 +42,7 @@ func (c *Pages) countInStatistics(q *request, code string) {
 }
 
 // Admitted returns how many customers were let in with a session, and how many without. Those who went past a closed line
-// do not count.
+// because of their way of signing in do not count.
 func (c *Pages) Admitted() (withSession, withoutSession uint64) {
 	return c.withSession.Load(), c.withoutSession.Load()
 }

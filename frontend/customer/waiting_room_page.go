@@ -49,7 +49,8 @@ func (c *Pages) waitingRoom(q *request) {
 	}
 	ticket, has := c.usablePass(q)
 	admitted := has && ticket.In
-	if !c.Line || !c.Bank.Line().Closed || admitted || q.byPasskey {
+	line := c.Bank.Line()
+	if !c.Line || !line.Closed || admitted || q.byPasskey || c.goesEarlyAsDeferrable(q, &line, has) {
 		// The customer is let in here, because the next request may reach a node that does not know yet that the line
 		// is open.
 		if q.wantsJSON() || c.requireAdmission(q) {

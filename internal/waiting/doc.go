@@ -22,6 +22,8 @@
 //	scheduler.go             which partners and lanes get the turns
 //	lanes.go, max_min.go     each lane's share and expected wait
 //	time_to_pay.go           whether a customer may join and stay
+//	book_later.go            whether a payment can be booked in time from the backlog of accepted payments
+//	throttle.go              how many payments of that backlog are tried at a sick core
 //	poll.go                  when a waiting page polls again
 //
 // The others stay beside the private state that they need:

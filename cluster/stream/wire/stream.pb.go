@@ -961,6 +961,7 @@ type Call struct {
 	BeganMs       int64                  `protobuf:"varint,12,opt,name=began_ms,json=beganMs,proto3" json:"began_ms,omitempty"`    // when the customer's flow began, by the journal's time; 0 if unknown
 	Payment       []byte                 `protobuf:"bytes,13,opt,name=payment,proto3" json:"payment,omitempty"`                    // for KIND_APPLIED: also asks whether the leader has a confirmation of this payment
 	Customer      uint64                 `protobuf:"varint,14,opt,name=customer,proto3" json:"customer,omitempty"`                 // for KIND_APPLIED: also asks which confirmations of this customer the leader has
+	Deferrable    bool                   `protobuf:"varint,15,opt,name=deferrable,proto3" json:"deferrable,omitempty"`             // the customer's flow began as a deferrable one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1091,6 +1092,13 @@ func (x *Call) GetCustomer() uint64 {
 		return x.Customer
 	}
 	return 0
+}
+
+func (x *Call) GetDeferrable() bool {
+	if x != nil {
+		return x.Deferrable
+	}
+	return false
 }
 
 // Withdraw asks for a call back whose caller has given up. It is always answered by a Result.
@@ -1538,6 +1546,10 @@ type Line struct {
 	ProviderFull  bool                   `protobuf:"varint,15,opt,name=provider_full,json=providerFull,proto3" json:"provider_full,omitempty"` // nobody may be sent to the identity provider now
 	BookLaterMs   int64                  `protobuf:"varint,16,opt,name=book_later_ms,json=bookLaterMs,proto3" json:"book_later_ms,omitempty"`  // how far away a bookBy may be; 0: it is ignored
 	Accepts       bool                   `protobuf:"varint,17,opt,name=accepts,proto3" json:"accepts,omitempty"`                               // confirmations may be accepted now
+	Bypass        bool                   `protobuf:"varint,18,opt,name=bypass,proto3" json:"bypass,omitempty"`                                 // deferrable customers may come in without a turn
+	ForecastS     uint32                 `protobuf:"varint,19,opt,name=forecast_s,json=forecastS,proto3" json:"forecast_s,omitempty"`          // how long an accepted payment waits at most
+	StoppedS      uint32                 `protobuf:"varint,20,opt,name=stopped_s,json=stoppedS,proto3" json:"stopped_s,omitempty"`             // for how long the backlog has not moved
+	IncomingS     uint32                 `protobuf:"varint,21,opt,name=incoming_s,json=incomingS,proto3" json:"incoming_s,omitempty"`          // what deferrable customers who have come in will add to the forecast
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1682,6 +1694,34 @@ func (x *Line) GetAccepts() bool {
 		return x.Accepts
 	}
 	return false
+}
+
+func (x *Line) GetBypass() bool {
+	if x != nil {
+		return x.Bypass
+	}
+	return false
+}
+
+func (x *Line) GetForecastS() uint32 {
+	if x != nil {
+		return x.ForecastS
+	}
+	return 0
+}
+
+func (x *Line) GetStoppedS() uint32 {
+	if x != nil {
+		return x.StoppedS
+	}
+	return 0
+}
+
+func (x *Line) GetIncomingS() uint32 {
+	if x != nil {
+		return x.IncomingS
+	}
+	return 0
 }
 
 // Lanes is a waiting.Lanes.
@@ -1927,11 +1967,12 @@ type Heartbeat struct {
 	LaneAttendance []*Attendance `protobuf:"bytes,24,rep,name=lane_attendance,json=laneAttendance,proto3" json:"lane_attendance,omitempty"` // instead of attendance, for the longest lanes of a fair line
 	// When this was sent, by the sender's own clock: to the leader, and from a worker with a cache to the node that it reads at.
 	// There the first one subscribes to Touched, and each is answered by one.
-	SentUs        int64       `protobuf:"varint,20,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`
-	GrantAges     []*GrantAge `protobuf:"bytes,21,rep,name=grant_ages,json=grantAges,proto3" json:"grant_ages,omitempty"` // only between the leader and another coordinator, in both directions
-	Steps         *Steps      `protobuf:"bytes,22,opt,name=steps,proto3" json:"steps,omitempty"`                          // only to the leader
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	SentUs          int64       `protobuf:"varint,20,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`
+	GrantAges       []*GrantAge `protobuf:"bytes,21,rep,name=grant_ages,json=grantAges,proto3" json:"grant_ages,omitempty"`                    // only between the leader and another coordinator, in both directions
+	Steps           *Steps      `protobuf:"bytes,22,opt,name=steps,proto3" json:"steps,omitempty"`                                             // only to the leader
+	DeferrableFlows uint64      `protobuf:"varint,28,opt,name=deferrable_flows,json=deferrableFlows,proto3" json:"deferrable_flows,omitempty"` // the same as flows, for those whose payments can be booked later
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Heartbeat) Reset() {
@@ -2102,6 +2143,13 @@ func (x *Heartbeat) GetSteps() *Steps {
 		return x.Steps
 	}
 	return nil
+}
+
+func (x *Heartbeat) GetDeferrableFlows() uint64 {
+	if x != nil {
+		return x.DeferrableFlows
+	}
+	return 0
 }
 
 // Steps is the load at the sender of the steps after the waiting line.
@@ -5784,7 +5832,7 @@ const file_stream_proto_rawDesc = "" +
 	"\tElsewhere\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\rR\x04node\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x10\n" +
-	"\x03why\x18\x03 \x01(\tR\x03why\"\xf2\x02\n" +
+	"\x03why\x18\x03 \x01(\tR\x03why\"\x92\x03\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12(\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x14.netbank.stream.KindR\x04kind\x12\x16\n" +
@@ -5800,7 +5848,10 @@ const file_stream_proto_rawDesc = "" +
 	"\twithin_us\x18\v \x01(\x03R\bwithinUs\x12\x19\n" +
 	"\bbegan_ms\x18\f \x01(\x03R\abeganMs\x12\x18\n" +
 	"\apayment\x18\r \x01(\fR\apayment\x12\x1a\n" +
-	"\bcustomer\x18\x0e \x01(\x04R\bcustomer\"4\n" +
+	"\bcustomer\x18\x0e \x01(\x04R\bcustomer\x12\x1e\n" +
+	"\n" +
+	"deferrable\x18\x0f \x01(\bR\n" +
+	"deferrable\"4\n" +
 	"\bWithdraw\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\apayment\x18\x02 \x01(\fR\apayment\"\xf8\x02\n" +
@@ -5840,7 +5891,7 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\bR\bapproved\"H\n" +
 	"\x06Levels\x12\x14\n" +
 	"\x05words\x18\x01 \x03(\x06R\x05words\x12(\n" +
-	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\xf8\x03\n" +
+	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\xeb\x04\n" +
 	"\x04Line\x12\x16\n" +
 	"\x06closed\x18\x01 \x01(\bR\x06closed\x12!\n" +
 	"\fwatermark_ms\x18\x02 \x01(\x03R\vwatermarkMs\x12\x1d\n" +
@@ -5859,7 +5910,13 @@ const file_stream_proto_rawDesc = "" +
 	"\tpasswords\x18\x0e \x01(\bR\tpasswords\x12#\n" +
 	"\rprovider_full\x18\x0f \x01(\bR\fproviderFull\x12\"\n" +
 	"\rbook_later_ms\x18\x10 \x01(\x03R\vbookLaterMs\x12\x18\n" +
-	"\aaccepts\x18\x11 \x01(\bR\aacceptsJ\x04\b\x04\x10\x05\"y\n" +
+	"\aaccepts\x18\x11 \x01(\bR\aaccepts\x12\x16\n" +
+	"\x06bypass\x18\x12 \x01(\bR\x06bypass\x12\x1d\n" +
+	"\n" +
+	"forecast_s\x18\x13 \x01(\rR\tforecastS\x12\x1b\n" +
+	"\tstopped_s\x18\x14 \x01(\rR\bstoppedS\x12\x1d\n" +
+	"\n" +
+	"incoming_s\x18\x15 \x01(\rR\tincomingSJ\x04\b\x04\x10\x05\"y\n" +
 	"\x05Lanes\x120\n" +
 	"\x06active\x18\x01 \x03(\v2\x18.netbank.stream.LineLaneR\x06active\x12\x1d\n" +
 	"\n" +
@@ -5878,7 +5935,7 @@ const file_stream_proto_rawDesc = "" +
 	"\x05turns\x18\b \x03(\v2\x14.netbank.stream.TurnR\x05turns\"9\n" +
 	"\x04Turn\x12\x16\n" +
 	"\x06places\x18\x01 \x01(\rR\x06places\x12\x19\n" +
-	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\xe6\x05\n" +
+	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\x91\x06\n" +
 	"\tHeartbeat\x12.\n" +
 	"\x06health\x18\x1e \x01(\v2\x16.netbank.stream.HealthR\x06health\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -5905,7 +5962,8 @@ const file_stream_proto_rawDesc = "" +
 	"\asent_us\x18\x14 \x01(\x03R\x06sentUs\x127\n" +
 	"\n" +
 	"grant_ages\x18\x15 \x03(\v2\x18.netbank.stream.GrantAgeR\tgrantAges\x12+\n" +
-	"\x05steps\x18\x16 \x01(\v2\x15.netbank.stream.StepsR\x05stepsB\x0f\n" +
+	"\x05steps\x18\x16 \x01(\v2\x15.netbank.stream.StepsR\x05steps\x12)\n" +
+	"\x10deferrable_flows\x18\x1c \x01(\x04R\x0fdeferrableFlowsB\x0f\n" +
 	"\r_clock_off_us\"\xa1\x02\n" +
 	"\x05Steps\x122\n" +
 	"\tpasswords\x18\x01 \x01(\v2\x14.netbank.stream.StepR\tpasswords\x120\n" +

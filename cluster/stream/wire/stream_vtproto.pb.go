@@ -727,6 +727,16 @@ func (m *Call) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Deferrable {
+		i--
+		if m.Deferrable {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x78
+	}
 	if m.Customer != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Customer))
 		i--
@@ -1224,6 +1234,39 @@ func (m *Line) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.IncomingS != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.IncomingS))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xa8
+	}
+	if m.StoppedS != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.StoppedS))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xa0
+	}
+	if m.ForecastS != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ForecastS))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x98
+	}
+	if m.Bypass {
+		i--
+		if m.Bypass {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x90
+	}
 	if m.Accepts {
 		i--
 		if m.Accepts {
@@ -1587,6 +1630,13 @@ func (m *Heartbeat) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		dAtA[i] = 0x1
 		i--
 		dAtA[i] = 0xf2
+	}
+	if m.DeferrableFlows != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.DeferrableFlows))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xe0
 	}
 	if m.EchoUs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EchoUs))
@@ -5468,6 +5518,9 @@ func (m *Call) SizeVT() (n int) {
 	if m.Customer != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Customer))
 	}
+	if m.Deferrable {
+		n += 2
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -5681,6 +5734,18 @@ func (m *Line) SizeVT() (n int) {
 	if m.Accepts {
 		n += 3
 	}
+	if m.Bypass {
+		n += 3
+	}
+	if m.ForecastS != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ForecastS))
+	}
+	if m.StoppedS != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.StoppedS))
+	}
+	if m.IncomingS != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.IncomingS))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -5830,6 +5895,9 @@ func (m *Heartbeat) SizeVT() (n int) {
 	}
 	if m.EchoUs != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.EchoUs))
+	}
+	if m.DeferrableFlows != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.DeferrableFlows))
 	}
 	if m.Health != nil {
 		l = m.Health.SizeVT()
@@ -8999,6 +9067,26 @@ func (m *Call) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 15:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Deferrable", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Deferrable = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -10382,6 +10470,83 @@ func (m *Line) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Accepts = bool(v != 0)
+		case 18:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Bypass", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Bypass = bool(v != 0)
+		case 19:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ForecastS", wireType)
+			}
+			m.ForecastS = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ForecastS |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 20:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field StoppedS", wireType)
+			}
+			m.StoppedS = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.StoppedS |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 21:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field IncomingS", wireType)
+			}
+			m.IncomingS = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.IncomingS |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -11262,6 +11427,25 @@ func (m *Heartbeat) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.EchoUs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 28:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DeferrableFlows", wireType)
+			}
+			m.DeferrableFlows = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.DeferrableFlows |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

@@ -17,6 +17,7 @@ import (
 	"netbank/frontend/edge"
 	"netbank/internal/exit"
 	"netbank/internal/logqueue"
+	"netbank/internal/waiting"
 	"netbank/session"
 )
 
@@ -139,8 +140,8 @@ func FlagError(flag string, err error) error {
 // HasLine reports whether new customers wait in the waiting room.
 func (c *Config) HasLine() bool { return !c.NoLine && !c.Lab.AdmissionOff }
 
-// bookLaterMin leaves a customer a minute to confirm.
-const bookLaterMin = cluster.AcceptMargin + time.Minute
+// bookLaterMin leaves a customer a minute to come in as deferrable.
+const bookLaterMin = waiting.DeferMargin + time.Minute
 
 // BookLaterInForce returns --book-later, or 0 without the archive or the waiting room, which a backlog needs.
 func (c *Config) BookLaterInForce() time.Duration {

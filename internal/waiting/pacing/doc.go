@@ -36,6 +36,8 @@
 //	steps.go        the limits of password checks and text messages
 //	provider*.go    the limit of the identity provider
 //	passkeys.go     who may come in without a turn while the line waits for a step
+//	deferrable.go   who may come in without a turn because the payment can be booked later
+//	backlog.go      the part of the core that is left to accepted payments, and how long they wait
 //	pace_meter.go   how fast the line is expected to move
 //	abandonment.go  how many leave the line before their turn
 //	forecast.go     the range of time that a customer is shown

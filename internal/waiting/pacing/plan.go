@@ -58,15 +58,27 @@ const (
 //	admittedMax = confirmRate × (typing time + overloadTime), and at least overloadMin       [confirmations]
 //
 // An unknown core adds coldExtra here too. Once the core has been halted for overloadTime, admittedMax is overloadMin.
+//
+// A backlog takes its part of the free capacity first. A long one keeps the core full, so queueTime and overloadTime shrink to
+// queueTimeMin: what flows took beyond their part would not show as a queue. Called customers who turn out to be deferrable do not
+// need the core, so their rate is added to the line's.
 func (r *Room) plan(l *Load, passwords, messages flowLimit) (overloaded bool) {
 	flowCost := r.cost.SignIn + r.cost.View + r.typing.completion*r.cost.Confirm
-	coreRate := r.freeCapacity(l) / max(flowCost, divisorMin)
+	free, longBacklog := r.reserveForBacklog(r.freeCapacity(l))
+	coreRate := free / max(flowCost, divisorMin)
 	confirmRate := coreRate * r.typing.completion
 	queueTime := clamp(queueTarget/confirmRate, queueTimeMin, queueTimeMax)
+	queueTimeOpen := overloadTime
+	if longBacklog {
+		queueTime = queueTimeMin
+		queueTimeOpen = queueTimeMin
+	}
 
 	queued := l.FlowQueue / max(r.cost.Confirm, divisorMin)
 	queueFull := queued > max(queueSaturated*queueTime*confirmRate, overloadMin)
-	if queueFull && l.Done > 0 && !l.Halted && !l.Climbs {
+	backlogWaits := l.Wanted && float64(r.backlog.Ready) > max(overloadTime*confirmRate, overloadMin)
+	saturated := queueFull || backlogWaits
+	if saturated && l.Done > 0 && !l.Halted && !l.Climbs {
 		r.capacity.markSaturated(r.typing.mean)
 	}
 
@@ -84,17 +96,19 @@ func (r *Room) plan(l *Load, passwords, messages flowLimit) (overloaded bool) {
 	if largeBurst {
 		factorMax = pacedFactor
 	}
+	deferrableRate := r.deferrable.called.perSecond
 	factor := 1.0
 	if r.closed {
 		target := typingTarget + confirmRate*(r.noticeTime()+queueTime)
+		target += r.typing.completion * deferrableRate * r.noticeTime() // They count as inside until they have come.
 		factor = clamp(1+feedbackGain*(1-inside/target), 0, factorMax)
 	}
-	r.limitBySteps(coreRate, coreRate*factor, passwords, messages)
+	r.limitBySteps(coreRate+deferrableRate, coreRate*factor+deferrableRate, passwords, messages)
 	if r.halted {
 		r.limitByHalt(l)
 	}
 
-	admittedMax := max(typingTarget+confirmRate*overloadTime, overloadMin)
+	admittedMax := max(typingTarget+confirmRate*queueTimeOpen, overloadMin)
 	if r.halted && (r.now-r.lastResponsive).Seconds() > overloadTime {
 		admittedMax = overloadMin
 	}

@@ -81,12 +81,17 @@ type Room struct {
 	abandonment abandonment
 	pace        paceMeter
 
-	steps           Steps
-	passwordDropout dropoutRatio
-	messageDropout  dropoutRatio
-	passkeys        passkeyFlows
-	passwords       passwordFlows
-	provider        providerLimiter
+	steps            Steps
+	passwordsSlowest bool // No step allows fewer flows than password checks do.
+	passwordDropout  dropoutRatio
+	messageDropout   dropoutRatio
+	passkeys         passkeyFlows
+	passwords        passwordFlows
+	provider         providerLimiter
+
+	backlog     Backlog
+	backlogRate float64 // Debits per second that are guaranteed to the backlog.
+	deferrable  deferrableFlows
 }
 
 // NewRoom returns an open room with the lowest redirect share.
@@ -98,6 +103,8 @@ func NewRoom(cost FlowCost) *Room {
 	}
 	r.notice.estimate()
 	r.typing.estimate()
+	r.deferrable.typing = r.typing
+	r.deferrable.stepTokens = overloadMin
 	return r
 }
 
@@ -113,6 +120,7 @@ func (r *Room) SetRedirectShare(share float64) {
 // SetSteps tells it.
 func (r *Room) Pass(now Time, load Load, waiting int, signIns float64) {
 	dt := r.advanceClock(now)
+	r.separateOffers(&load)
 	r.observeCore(dt, &load)
 	r.burst = max(r.burst-pacedFactor*r.sustainableRate*dt, 0)
 	r.provider.advance(r.now, dt)
@@ -122,6 +130,8 @@ func (r *Room) Pass(now Time, load Load, waiting int, signIns float64) {
 	stepRate := min(passwords.now, messages.now, r.provider.limit().now)
 	r.passkeys.advance(dt, r.closed)
 	r.passwords.advance(dt)
+	r.deferrable.advance(dt, stepRate)
+	r.passwordsSlowest = passwords.now == stepRate
 	r.refill(dt, stepRate)
 	r.measurePace(dt)
 	stepOverloaded := -r.tokens > max(debtMax*stepRate, overloadMin)
@@ -141,10 +151,12 @@ func (r *Room) advanceClock(now Time) (dt float64) {
 	for ticks := 0; r.typing.second < second && ticks < cohorts; ticks++ {
 		r.notice.tick()
 		r.typing.tick()
+		r.deferrable.typing.tick()
 		r.noShowRatio += noShowGain * (min(1-r.notice.completion, noShowMax) - r.noShowRatio)
 	}
 	r.notice.second = max(r.notice.second, second)
 	r.typing.second = max(r.typing.second, second)
+	r.deferrable.typing.second = r.typing.second
 	return dt
 }
 
@@ -156,6 +168,7 @@ func (r *Room) start(now Time) {
 	r.pace.windowStart = now
 	r.notice.second = int64(now / time.Second)
 	r.typing.second = r.notice.second
+	r.deferrable.typing.second = r.notice.second
 }
 
 func (r *Room) observeCore(dt float64, l *Load) {
@@ -253,6 +266,7 @@ func (r *Room) Due() int {
 func (r *Room) Called(n int) {
 	coming := float64(n) * (1 - r.noShowRatio)
 	r.tokens -= coming
+	r.deferrable.stepTokens -= coming
 	r.burst += coming
 	r.notice.begin(float64(n))
 }
@@ -261,6 +275,7 @@ func (r *Room) Called(n int) {
 func (r *Room) Entered(n int) {
 	r.typing.begin(float64(n))
 	r.burst += float64(n)
+	r.deferrable.stepTokens -= float64(n)
 	if r.closed { // They count among those inside, and take no tokens from those who wait.
 		r.passkeys.take(float64(n))
 		r.passwords.tokens -= float64(n)
@@ -314,6 +329,11 @@ type RoomSnapshot struct {
 	ProviderPace float64 // Customers per second who may be sent to the provider; 0 if it is not paced.
 	ProviderSlow bool    // ProviderPace is less than the stated rate allows, because trips are slow.
 	Passwords    bool    // Customers who have a password may come in without being called, too.
+
+	// Bypass says that customers whose payments can be booked later may come in without being called.
+	Bypass bool
+	// DeferrableSignIns says that only password checks keep such customers in line, even if the core is full or away.
+	DeferrableSignIns bool
 }
 
 // Snapshot returns the state as of the last event.
@@ -329,5 +349,6 @@ func (r *Room) Snapshot() RoomSnapshot {
 		SignIns: r.limitedBy == byPasswords, Messages: r.limitedBy == byMessages, Provider: r.limitedBy == byProvider,
 		ProviderPace: r.provider.rate, ProviderSlow: r.provider.rate < providerUtilisation*r.provider.PerSecond,
 		Passkeys: passkeys, Passwords: passkeys && r.passwords.available(),
+		Bypass: r.closed && r.deferrable.available(), DeferrableSignIns: r.closed && r.deferrable.held() && r.passwordsSlowest,
 	}
 }
