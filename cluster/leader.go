@@ -547,6 +547,7 @@ func (l *leader) tickCoarse() {
 	l.applyTargets()
 	l.publishShedding() // now, or nodes would refuse for another tick after the operator sees that all is well
 	l.othersKnown = l.othersKnown || l.now-l.started >= l.n.cfg.seatLifetime() || l.allReported()
+	l.findLate()
 	l.publishBacklog()
 	snapshot := l.customersSnapshot()
 	l.n.gateSnapshot.Store(&snapshot)

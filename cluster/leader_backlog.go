@@ -69,6 +69,7 @@ type partnerBacklog struct {
 	length int     // as last read
 	calls  []*call // offers, and grants that the core has not answered
 	pace   waiting.Throttle
+	late   bool // its payments may miss their bookBy
 }
 
 // offers counts the calls that wait for a seat.
@@ -204,9 +205,12 @@ func (l *leader) renewOffers() {
 	ids = slices.Concat(ids[next:], ids[:next])
 	share := min(max(offersMax/max(len(ids), 1), 1), partnerOffersMax)
 	wanted, calls := make(map[journal.PartnerID]int, len(ids)), 0
+	urgent := b.hasUrgent()
 	for id, p := range b.partners {
 		calls += len(p.calls)
-		wanted[id] = min(min(p.length, share)-p.offers(), p.pace.Room(l.now, len(p.calls)))
+		if p.late || !urgent {
+			wanted[id] = min(min(p.length, share)-p.offers(), p.pace.Room(l.now, len(p.calls)))
+		}
 	}
 	for room := b.pace.Room(l.now, calls); room > 0; {
 		if ids = slices.DeleteFunc(ids, func(id journal.PartnerID) bool { return wanted[id] <= 0 }); len(ids) == 0 {
@@ -316,13 +320,17 @@ func (l *leader) waitingOffers() (n int) {
 // publishBacklog publishes the leader's part of BacklogStatus, and logs a new reason why the backlog does not move.
 func (l *leader) publishBacklog() {
 	b := &l.backlog
-	status := BacklogStatus{Stop: b.stop, Forecast: l.n.Line().Forecast, Late: l.latePartners()}
+	status := BacklogStatus{Stop: b.stop, Forecast: l.n.Line().Forecast}
 	for id, p := range b.partners {
 		if p.pace.Probing() {
 			status.Paused = append(status.Paused, id)
 		}
+		if p.late && p.length > 0 {
+			status.Late = append(status.Late, id)
+		}
 	}
 	slices.Sort(status.Paused)
+	slices.Sort(status.Late)
 	if was := l.n.backlog.Swap(&status); b.length > 0 && b.stop != BacklogMoves && was.Stop != b.stop {
 		l.n.logger.Warn("the backlog does not move", "why", string(b.stop), "payments", b.length)
 	}

@@ -2,9 +2,9 @@ package cluster
 
 import (
 	"cmp"
-	"slices"
 
 	"netbank/cluster/journal"
+	"netbank/internal/waiting"
 	"netbank/internal/waiting/pacing"
 )
 
@@ -24,12 +24,11 @@ func (l *leader) backlogForRoom() pacing.Backlog {
 	return state
 }
 
-// latePartners returns the partners whose oldest or newest accepted payment would miss its bookBy at the guaranteed rate. Those
-// between are not looked at, so that the work does not grow with the backlog.
-func (l *leader) latePartners() (late []journal.PartnerID) {
+// findLate marks the partners whose payments may miss their bookBy at the guaranteed rate.
+func (l *leader) findLate() {
 	b, room := &l.backlog, l.line.room
 	if room == nil || b.length == 0 {
-		return nil
+		return
 	}
 	weights := l.n.PolicyInForce().Weights
 	weightOf := func(id journal.PartnerID) float64 { return cmp.Or(weights[uint32(id)], 1) }
@@ -37,16 +36,23 @@ func (l *leader) latePartners() (late []journal.PartnerID) {
 	for id := range b.partners {
 		allWeights += weightOf(id)
 	}
-	now, stopped := l.n.clock.now().Time(), room.Forecast().Stopped
+	now, forecast := l.n.clock.now().Time(), room.Forecast()
 	l.n.log.View(func(m *journal.Machine) {
-		for id, length := range m.Backlogs {
-			ahead := min(float64(length)*allWeights/weightOf(id), float64(b.length))
+		for id, p := range b.partners {
 			oldest, newest := m.BookByOfEnds(id)
-			if oldest.Time().Sub(now) < stopped || newest.Time().Sub(now) < stopped+room.TimeToBook(ahead) {
-				late = append(late, id)
-			}
+			part := waiting.PartnerBacklog{Length: p.length, Share: weightOf(id) / allWeights, Oldest: oldest.Time().Sub(now), Newest: newest.Time().Sub(now)}
+			p.late = oldest != 0 && part.MayMiss(room, &forecast)
 		}
 	})
-	slices.Sort(late)
-	return late
+}
+
+// hasUrgent reports whether a late partner has enough payments to keep the core busy. The others then stand back: they were
+// accepted later or can wait longer, and would take the seats that the forecast has promised.
+func (b *backlogController) hasUrgent() bool {
+	for _, p := range b.partners {
+		if p.late && !p.pace.Probing() && p.length > p.offers() {
+			return true
+		}
+	}
+	return false
 }

@@ -30,6 +30,8 @@
 // A policy with a line puts the real gate.Room in front of its gate. Orders live longer than runs, so nobody loses
 // patience in the line, and the clairvoyant may keep a flow waiting there for any time.
 //
+// In a rush, payments may have a bookBy. They are then accepted and booked from a backlog (backlog.go), under one leader.
+//
 // The value of the whole run, including its first seconds, is compared with the most that a clairvoyant could have had:
 // see the method clairvoyant.
 //

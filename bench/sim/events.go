@@ -27,6 +27,7 @@ const (
 	comesIn     // customer at32, called from the line, comes in
 	polls       // the page of customer at32 looks at its place
 	reachesStep // customer at32 has sent the password, or asked for a code
+	bookingLost // the leader stops waiting for the answer to call at32, a grant of the backlog
 )
 
 type event struct {

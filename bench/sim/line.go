@@ -51,6 +51,7 @@ type waiter struct {
 	known    bool
 
 	turnedAway bool // it is not for lack of patience that the customer leaves
+	bypassed   bool // the customer has left by coming in without a turn
 }
 
 // there reports whether the nodes still count a customer among those who wait.
@@ -118,11 +119,14 @@ func (r *run) waits(slot int32) bool {
 	if r.line == nil {
 		return false
 	}
+	c := &r.customers[slot]
+	if r.bypasses(c) {
+		return false
+	}
 	if !r.line.room.Closed() {
 		r.line.room.Entered(1)
 		return false
 	}
-	c := &r.customers[slot]
 	l := r.line.laneOf(c)
 	if x := r.s.rush; x != nil {
 		if pace := &l.outlook.Pace; !waiting.MayJoin(pace, l.length(), r.slack(c)) || waiting.TooLong(pace, l.length(), x.waitMax) {
@@ -180,6 +184,7 @@ func (r *run) move() {
 	l := r.line
 	if r.s.rush != nil {
 		l.room.SetSteps(r.steps())
+		r.tickBacklog(new(load.Load()))
 	}
 	l.room.Pass(r.now, load.Load(), l.length(), 0)
 	l.stand(r.now)
@@ -211,7 +216,9 @@ func (r *run) callFrom(l *lane, due int) int {
 			if !w.known {
 				l.untold--
 			}
-			r.leave(w.slot, Abandoned)
+			if !w.bypassed {
+				r.leave(w.slot, Abandoned)
+			}
 			continue
 		}
 		r.shown(w)
@@ -276,7 +283,12 @@ func (l *lane) upTo(now time.Duration, due int) (places, there int) {
 func (r *run) knocks(slot int32) {
 	c, room := &r.customers[slot], r.line.room
 	room.Knocked(r.now - c.came)
-	room.Came()
+	c.deferrable = r.deferrable(c)
+	if c.deferrable {
+		room.CameDeferrable()
+	} else {
+		room.Came()
+	}
 	c.came = r.now
 	r.begin(slot)
 }
@@ -311,7 +323,11 @@ func (r *run) overdue() {
 
 // confirming tells the room that a customer has reached the confirmation.
 func (r *run) confirming(c *customer) {
-	if r.line != nil && c.op == Confirm && c.tries == 0 {
+	switch {
+	case r.line == nil || c.op != Confirm || c.tries > 0:
+	case c.deferrable:
+		r.line.room.ConfirmedDeferrable(r.now - c.came)
+	default:
 		r.line.room.Confirmed(r.now - c.came)
 	}
 }

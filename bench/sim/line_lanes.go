@@ -23,12 +23,17 @@ type crowd struct {
 	from, until time.Duration
 	size        float64       // arrivals for each of the sale's
 	lifetime    time.Duration // of its payments; 0: as the sale's
+	bookBy      time.Duration // see rush
 }
 
 // crowdCounts tells how a crowd has fared in the line.
 type crowdCounts struct {
 	noPlace, noTurn int
 	waits           []time.Duration // of those who came in since rush.from
+
+	accepted, booked, unpaid int             // payments of the backlog
+	quit                     int             // customers who were let in, and chose not to confirm
+	stays                    []time.Duration // from the arrival to the acceptance or the receipt
 }
 
 // beside returns a rush with another crowd.

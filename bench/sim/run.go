@@ -9,6 +9,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/core-adapter/simulated/congestion"
 	"netbank/internal/sizing"
+	"netbank/internal/waiting"
 )
 
 // Admission decides which calls enter the core in a run. *gate.Gate is one.
@@ -45,6 +46,10 @@ type call struct {
 	still    time.Duration // time without a leader, which does not count against the budget
 	weight   float64
 	demand   time.Duration // the work that it turned out to be
+
+	books  bool          // it is an offer or a grant of the backlog, and has not ended
+	crowd  uint8         // whose payment it books
+	bookBy time.Duration // of that payment
 }
 
 type callState uint8
@@ -59,20 +64,21 @@ const (
 )
 
 type customer struct {
-	id      uint64
-	stream  uint8
-	crowd   uint8
-	op      Operation
-	tries   int8
-	late    bool
-	signed  bool
-	calling int32
-	away    bool          // the customer has lost patience with the call, and will press the button again
-	stored  bool          // the call was answered in the meantime
-	refused bool          // has met a refusal since signing in
-	came    time.Duration // when the flow began or, before that, when the customer was called
-	created time.Duration // the payment
-	place   int           // how many have joined the lane before
+	id         uint64
+	stream     uint8
+	crowd      uint8
+	op         Operation
+	tries      int8
+	late       bool
+	signed     bool
+	calling    int32
+	away       bool          // the customer has lost patience with the call, and will press the button again
+	stored     bool          // the call was answered in the meantime
+	refused    bool          // has met a refusal since signing in
+	deferrable bool          // was let in because the payment can be booked later
+	came       time.Duration // when the flow began or, before that, when the customer was called
+	created    time.Duration // the payment
+	place      int           // how many have joined the lane before
 }
 
 const none = -1
@@ -110,10 +116,11 @@ type run struct {
 	sizedAt     time.Duration // when stated was last applied
 	leaderSince time.Duration
 
-	seats  seatCount
-	ranks  precedence
-	rush   rushCounts
-	result Result
+	seats   seatCount
+	ranks   precedence
+	rush    rushCounts
+	backlog backlog
+	result  Result
 
 	refusedDebits int             // tries
 	confirmTimes  []time.Duration // from each click to the core's answer
@@ -155,6 +162,7 @@ func prepare(scenario Scenario, policy Policy, seed uint64) (*run, error) {
 		return nil, fmt.Errorf("%w: %s under %s for %v; it needs a policy with a line, such as installed, and more than %v", ErrScenario, s.Name, policy.Name, s.Length, s.rush.from)
 	}
 	r := &run{s: s, seed: seed, policy: policy, stated: sizing.Policy{Capacity: s.Stated}, ranks: newPrecedence()}
+	r.backlog.throttle = waiting.NewThrottle()
 	r.startAdmission(0)
 	var err error
 	if r.station, err = congestion.NewStation(s.Core); err != nil {
@@ -262,6 +270,10 @@ func (r *run) happen(e event) {
 		r.poll(e.at32)
 	case reachesStep:
 		r.queueAtStep(e.at32)
+	case bookingLost:
+		if c := &r.calls[e.at32]; c.ticket == e.ticket && c.books {
+			r.bookingEnded(c, false)
+		}
 	}
 }
 
@@ -302,7 +314,7 @@ func (r *run) ask(slot int32) {
 		return
 	}
 	r.confirming(c)
-	if c.away && r.attaches(slot) {
+	if r.accepts(slot) || c.away && r.attaches(slot) {
 		return
 	}
 	if r.s.Free[c.op] {
@@ -310,24 +322,30 @@ func (r *run) ask(slot int32) {
 		r.serve(slot, true)
 		return
 	}
-	var i int32
+	node := uint8(load.Mix(r.seed, c.id) % uint64(len(r.s.Nodes)))
+	i := r.newCall(call{customer: slot, op: c.op, node: node, state: coming})
+	r.result.Tries[c.op]++
+	c.tries++
+	c.calling = i
+	r.events.add(r.now+r.s.Nodes[node], offered, i, r.calls[i].ticket)
+	r.events.add(r.now+r.patience(c.op), patienceOver, i, r.calls[i].ticket)
+}
+
+// newCall gives a call that is made now its ticket and weight, and returns its index.
+func (r *run) newCall(c call) (i int32) {
 	if n := len(r.freeCalls); n > 0 {
 		i, r.freeCalls = r.freeCalls[n-1], r.freeCalls[:n-1]
 	} else {
 		i = int32(len(r.calls))
 		r.calls = append(r.calls, call{})
 	}
-	r.result.Tries[c.op]++
-	c.tries++
-	c.calling = i
 	r.result.tickets++
-	node := uint8(load.Mix(r.seed, c.id) % uint64(len(r.s.Nodes)))
-	r.calls[i] = call{
-		ticket: gate.Ticket(r.result.tickets)<<24 | gate.Ticket(i), customer: slot, op: c.op, node: node, state: coming,
-		asked: r.now, tried: r.now, weight: c.op.weight() * r.s.Misweighed[c.op],
-	}
-	r.events.add(r.now+r.s.Nodes[node], offered, i, r.calls[i].ticket)
-	r.events.add(r.now+r.patience(c.op), patienceOver, i, r.calls[i].ticket)
+	c.ticket = gate.Ticket(r.result.tickets)<<24 | gate.Ticket(i)
+	c.asked = r.now
+	c.tried = r.now
+	c.weight = c.op.weight() * r.s.Misweighed[c.op]
+	r.calls[i] = c
+	return i
 }
 
 // attaches joins a repeated request to the call that is under way, or gives it the stored answer, and reports whether
@@ -380,6 +398,10 @@ func (r *run) atLeader(e event) {
 		}
 	case settles:
 		ticket, elapsed, late := c.ticket, c.elapsed, c.entered+c.elapsed-c.asked > r.timeLimit(c.op)
+		if c.books {
+			late = false
+			r.bookingEnded(c, true)
+		}
 		r.seats.expire(r.now)
 		r.measureLatency(c)
 		r.seats.end(e.ticket)
@@ -422,6 +444,9 @@ func (r *run) follow(out []gate.Decision) {
 		r.result.decided++
 		class := c.op.terms().class
 		r.ranks.waiting[class]--
+		if c.books {
+			r.offerDecided(i, d.Action)
+		}
 		back := r.now + r.s.Nodes[c.node]
 		if d.Action == gate.Start {
 			if !started {
@@ -493,7 +518,7 @@ func (r *run) answered(i int32) {
 	c := &r.calls[i]
 	c.state, c.elapsed = settled, r.now-c.entered
 	r.events.add(r.now+r.s.Nodes[c.node], settles, i, c.ticket)
-	if c.op == Confirm {
+	if c.op == Confirm && !c.books {
 		r.confirmTimes = append(r.confirmTimes, r.now-c.asked)
 	}
 	if r.s.rush != nil {
@@ -563,6 +588,9 @@ func (r *run) leave(slot int32, o Outcome) {
 	r.result.Outcomes[c.stream][o]++
 	if c.signed {
 		r.result.SignedOutcomes[o]++
+	}
+	if r.s.rush != nil {
+		r.noteLeaving(c, o)
 	}
 	r.freeCust = append(r.freeCust, slot)
 }

@@ -17,6 +17,7 @@ type rush struct {
 	step     load.Curve    // customers a second whom the step serves; nil: there is none
 	messages bool          // it is the message gateway, whose limit shows only when it is reached; otherwise passwords
 	waitMax  time.Duration // for which a customer may join the line; 0: any
+	bookBy   time.Duration // how long after its creation a payment of the sale may be booked; 0: it has no bookBy
 	other    crowd         // zero: there is only the sale
 }
 
@@ -121,6 +122,11 @@ func (r *run) poll(slot int32) {
 	case ahead < 0:
 		counts.noTurn++
 		r.leave(slot, Abandoned)
+	case r.bypasses(c):
+		l.waiting[l.next+ahead].leaves = r.now
+		l.waiting[l.next+ahead].missed = r.now + lineNotices
+		l.waiting[l.next+ahead].bypassed = true
+		r.begin(slot)
 	case !waiting.MayStay(l.outlook.BestPace(), ahead, slack):
 		counts.noTurn++
 		l.waiting[l.next+ahead].leaves = r.now
@@ -131,6 +137,17 @@ func (r *run) poll(slot int32) {
 		}
 		r.rng.reseed(r.seed, c.id, uint64(r.now))
 		r.events.add(r.now+min(waiting.NextPoll(l.outlook.BestPace(), ahead, r.rng.uniform()), slack), polls, slot, 0)
+	}
+}
+
+// noteLeaving counts the end of a customer's flow.
+func (r *run) noteLeaving(c *customer, o Outcome) {
+	counts := &r.rush.crowds[c.crowd]
+	switch answered := o == Completed || o == Late; {
+	case answered && c.op == View:
+		counts.quit++
+	case answered && c.op == Confirm:
+		counts.stays = append(counts.stays, r.now-c.created)
 	}
 }
 

@@ -20,7 +20,7 @@ const (
 // Scenario describes a core, what happens to it, and who comes.
 type Scenario struct {
 	Name, About string
-	Length      time.Duration // 1 s to an hour
+	Length      time.Duration // 1 s to four hours
 
 	Core      congestion.Model // PS or Servers
 	Scale     float64          // factor on all demands; 0 counts as 1
@@ -97,7 +97,7 @@ const (
 	partners     = 5 // that send express debits, equally many each
 	goesOn       = 0.9
 	timesMax     = 100
-	lengthMax    = time.Hour
+	lengthMax    = 4 * time.Hour
 	arrivalsMax  = 8_000_000
 	thinkDefault = 11 * time.Second
 	looksAfter   = 300 * time.Millisecond

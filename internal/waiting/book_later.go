@@ -22,3 +22,17 @@ func MayAccept(f *pacing.Forecast, left time.Duration) bool {
 func MayDefer(f *pacing.Forecast, left time.Duration) bool {
 	return (f.Wait+f.Incoming)*3/2+DeferMargin <= left
 }
+
+// PartnerBacklog is a partner's part of the backlog.
+type PartnerBacklog struct {
+	Length         int
+	Share          float64       // Its part of the weights of all partners that have a backlog.
+	Oldest, Newest time.Duration // The time until the bookBy of these two payments.
+}
+
+// MayMiss reports whether the oldest or the newest payment would not be accepted now, with the wait that it has left. Those between
+// are not looked at, so that the work does not grow with the backlog.
+func (p *PartnerBacklog) MayMiss(room *pacing.Room, f *pacing.Forecast) bool {
+	wait := min(room.TimeToBook(float64(p.Length)/p.Share)+f.Stopped, f.Wait)
+	return p.Oldest < f.Stopped+AcceptMargin || p.Newest < wait+AcceptMargin
+}
