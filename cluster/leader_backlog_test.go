@@ -222,13 +222,9 @@ func TestBacklog_ASickCoreDoesNotUseItUp(t *testing.T) {
 func TestBacklog_NothingIsTriedWhileTheCoreCannotBeReached(t *testing.T) {
 	withBacklog(t, func(t *testing.T, r *backlogRig) {
 		all := r.accept(1, 30)
-		for _, c := range r.connections {
-			c.setUp(false)
-		}
+		r.coreUp(false)
 		time.Sleep(time.Minute)
-		for _, c := range r.connections {
-			c.setUp(true)
-		}
+		r.coreUp(true)
 		time.Sleep(time.Minute)
 		if n := r.count(all, journal.StateSettled); n != len(all) {
 			t.Errorf("%d of %d are settled", n, len(all))

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -333,5 +334,118 @@ func TestABacklogIsBookedAfterTheSettingIsRemoved(t *testing.T) {
 		b.Restart()
 		time.Sleep(time.Minute)
 		b.wantStatus("ACSC", waiting...)
+	})
+}
+
+// sale has customers come, five in a second, and pay as far as the bank lets them. It returns what each was told, and after how long.
+func (b *Bank) sale(first, n int, bookBy time.Duration) (payments []flow.Created, told []flow.Told, longest time.Duration) {
+	b.T.Helper()
+	payments = make([]flow.Created, n)
+	told = make([]flow.Told, n)
+	stays := make([]time.Duration, n)
+	var visits sync.WaitGroup
+	for i := range n {
+		key := fmt.Sprint("sale-", first+i)
+		order := Order(key)
+		if bookBy > 0 {
+			order.BookBy = time.Now().Add(bookBy)
+		}
+		created, err := b.Partner.Create(order, key)
+		must(b.T, err)
+		payments[i] = created
+		customer := b.Customer(first + i)
+		visits.Go(func() {
+			began := time.Now()
+			told[i], _ = customer.Pay(created.Link, false)
+			stays[i] = time.Since(began)
+		})
+		time.Sleep(200 * time.Millisecond)
+	}
+	visits.Wait()
+	return payments, told, slices.Max(stays)
+}
+
+// closeLine has so many customers without a bookBy open their links that the line stays closed for minutes.
+func (b *Bank) closeLine() {
+	b.T.Helper()
+	b.Operate(0, []string{"policy", "set", "--core-capacity=1", "--reason=test", "--yes"})
+	for i := range 100 {
+		created, err := b.Partner.Create(Order("crowd"), fmt.Sprint("crowd-", i))
+		must(b.T, err)
+		_, err = b.Customer(39).Open(created.Link)
+		must(b.T, err)
+		time.Sleep(5 * time.Millisecond)
+	}
+}
+
+func TestFairLine_OnlyAPaymentThatCanBeBookedInTimePassesTheLine(t *testing.T) {
+	runWithBacklog(t, func(b *Bank) {
+		b.closeLine()
+		b.wantPage(b.Customer(0), b.createBookBy("in-time", 10*time.Minute).Link, "sign-in")
+		b.wantPage(b.Customer(1), b.createBookBy("too-soon", 299*time.Second).Link, "line")
+		without, err := b.Partner.Create(Order("without"), "without")
+		must(t, err)
+		b.wantPage(b.Customer(2), without.Link, "line")
+	})
+}
+
+func TestFairLine_AWaitingCustomerLeavesTheLineOnceThePaymentCanBeBookedLater(t *testing.T) {
+	runWithBacklog(t, func(b *Bank) {
+		b.closeLine()
+		created := b.createBookBy("later", time.Hour)
+		b.Operate(0, []string{"plan", "put", b.File("plan.yaml", "name: stop\nclosed: [confirm]\n"), "--reason=test", "--yes"})
+		b.Operate(0, []string{"plan", "activate", "stop", "--for=1h", "--reason=test", "--yes"})
+		time.Sleep(time.Second)
+		customer := b.Customer(0)
+		place := b.wantPage(customer, created.Link, "line")
+		b.Operate(0, []string{"plan", "deactivate", "--reason=test", "--yes"})
+		time.Sleep(time.Second)
+		b.wantPage(customer, place.URL, "sign-in")
+	})
+}
+
+func TestPaymentsAreAcceptedWhileTheCoreIsAway_AndBookedWhenItIsBack(t *testing.T) {
+	f := func(fault string, lostMax int) {
+		t.Run(fault, func(t *testing.T) {
+			runWithBacklog(t, func(b *Bank) {
+				b.Faults(fault)
+				b.Send(http.MethodDelete, b.Demo.Core.Admin+"/connections", "")
+				payments, _, _ := b.sale(0, 5, time.Hour)
+				time.Sleep(5 * time.Minute)
+				later, told, longest := b.sale(5, 30, time.Hour)
+				if accepted := slices.Repeat([]flow.Told{flow.ToldAccepted}, 30); !slices.Equal(told, accepted) || longest > 3*time.Second {
+					b.T.Fatalf("after up to %v, customers are told %v", longest, told)
+				}
+				b.wantPage(b.Customer(5), later[0].Link, "accepted", "We cannot make payments at the moment")
+				if _, told, _ := b.sale(35, 1, 5*time.Minute); told[0] == flow.ToldAccepted {
+					b.T.Error("a payment is accepted that has less time than the outage has lasted")
+				}
+				b.Faults(`{}`)
+				time.Sleep(2 * time.Minute)
+				lost := 0
+				for _, p := range slices.Concat(payments, later) {
+					if s, err := b.Partner.Status(p.PaymentID); err != nil || s.Status != "ACSC" {
+						lost++
+					}
+				}
+				if lost > lostMax {
+					b.T.Errorf("%d are not paid", lost)
+				}
+			})
+		})
+	}
+	f(`{"refuseConnections":true}`, 0)
+	f(`{"freeze":true}`, 5+2) // the first ones, and a try a minute
+}
+
+func TestTheAcceptedPageShowsTheForecast(t *testing.T) {
+	runWithBacklog(t, func(b *Bank) {
+		b.Operate(0, []string{"policy", "set", "--core-capacity=1", "--reason=test", "--yes"})
+		b.Faults(`{"extraLatencyMillis":1000}`)
+		payments, _, _ := b.sale(0, 40, time.Hour)
+		last := payments[len(payments)-1].Link
+		b.wantPage(b.Customer(39), last, "accepted", "wait up to 2\u00a0min") // 30 payments, at half of the core
+		time.Sleep(20 * time.Second)
+		b.wantPage(b.Customer(39), last, "accepted", "wait up to 1\u00a0min")
 	})
 }

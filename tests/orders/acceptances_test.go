@@ -86,8 +86,8 @@ func (s *sequence) fillIn() {
 	s.unconfirmed = slices.DeleteFunc(s.unconfirmed, func(p *acceptance) bool { return p.form == nil })
 }
 
-// confirmLater sends the forms almost at once, because nothing is accepted once the core seems to be away. A payment that is not
-// accepted is an ordinary one.
+// confirmLater sends the forms almost at once, before the bystander's seat is free. A payment that is not accepted is an
+// ordinary one.
 func (s *sequence) confirmLater() {
 	pages := make([]*flow.Page, len(s.unconfirmed))
 	errs := make([]error, len(s.unconfirmed))

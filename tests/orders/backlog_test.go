@@ -5,6 +5,7 @@ package orders
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -28,12 +29,14 @@ const bystanderID = 97
 const (
 	closedClass = "the class confirm is closed" // ordinary payments are refused too
 	lostArchive = "the archive is away"         // ordinary payments go on
+	lostCore    = "the core is away"            // ordinary payments are refused too
 )
 
 // backlogActs befall all sequences of a bank. Such a bank books later, and has an archive and one seat.
 var backlogActs = map[string]func(*bank){
 	"backlog:closed":     (*bank).acceptAndClose,
 	"backlog:no-archive": (*bank).acceptAndLoseArchive,
+	"backlog:no-core":    (*bank).loseCoreAndAccept,
 	"backlog:long-stop":  (*bank).stopForLong,
 	"backlog:wait":       func(*bank) { time.Sleep(soon) },
 	"backlog:moves":      (*bank).moveBacklog,
@@ -46,7 +49,7 @@ type backlog struct {
 	held     bool   // it was down for long
 }
 
-// backlogEpisodes have a step that makes a backlog stand, and what befalls the bank meanwhile. Four successive banks have them all.
+// backlogEpisodes have a step that makes a backlog stand, and what befalls the bank meanwhile. Five successive banks have them all.
 var backlogEpisodes = [][2]string{
 	{"backlog:no-archive", ""},
 	{"backlog:closed", "restart"},
@@ -61,8 +64,12 @@ var backlogEpisodes = [][2]string{
 	{"backlog:closed", "crash"},
 
 	{"backlog:no-archive", "backlog:long-stop"},
-	{"backlog:no-archive", ""},
+	{"backlog:no-core", ""},
 	{"backlog:closed", "restore:backup"},
+
+	{"backlog:no-core", "restart"},
+	{"backlog:no-core", "backlog:long-stop"},
+	{"backlog:no-core", "restore:archive"},
 }
 
 const episodesPerBank = 3
@@ -90,7 +97,7 @@ func drawBacklog(seed int) []string {
 	)
 	number := seed / sequencesPerBank
 	steps := []string{"link", oneOf("add-passkey file:unchanged")}
-	if number/4%2 != number%2 { // so eight successive banks have each episode with and without
+	if number%2 == 1 { // so ten successive banks have each episode with and without
 		steps = append(steps, "approvals-on")
 	}
 	for i := range episodesPerBank {
@@ -138,6 +145,19 @@ func (b *bank) acceptAndLoseArchive() {
 	b.backlog.obstacle = lostArchive
 }
 
+// loseCoreAndAccept has the customers confirm while the core refuses connections.
+func (b *bank) loseCoreAndAccept() {
+	b.moveBacklog()
+	b.Faults(`{"refuseConnections":true}`)
+	b.Send(http.MethodDelete, b.Demo.Core.Admin+"/connections", "")
+	time.Sleep(2 * time.Second) // until the bank has noticed
+	b.each((*sequence).fillIn)
+	var clicks sync.WaitGroup
+	b.each(func(s *sequence) { clicks.Go(s.confirmLater) })
+	clicks.Wait()
+	b.backlog.obstacle = lostCore
+}
+
 // seatTaken is how long the core takes for the bystander's payment.
 const seatTaken = 9 * time.Second
 
@@ -169,7 +189,7 @@ func (b *bank) noteRestart() {
 	switch b.backlog.obstacle {
 	case lostArchive:
 		b.backlog.guarded = true
-	case closedClass:
+	case closedClass, lostCore:
 		time.Sleep(archiveLag) // until it has checked the archive
 	}
 }
@@ -190,6 +210,8 @@ func (b *bank) removeObstacle() {
 		b.must(os.Rename(b.Dev.Archive+".away", b.Dev.Archive))
 	case closedClass:
 		b.decideTogether(b.Bank, "plan", "deactivate")
+	case lostCore:
+		b.Faults(`{}`)
 	}
 	b.backlog.obstacle = ""
 }

@@ -38,21 +38,6 @@ type backlog struct {
 	releases int
 }
 
-// restateCapacity makes the line forget how slow the core is, which it does whenever the stated capacity changes. Otherwise it
-// would call only as many customers as the core can book, and the backlog would dwindle.
-func (r *rig) restateCapacity(at *node) {
-	var now ops.Policy
-	if r.operate(at, http.MethodGet, "/api/v1/policy", nil, &now) != nil {
-		return
-	}
-	capacity := crowdCapacity
-	if now.CoreCapacity == capacity {
-		capacity++
-	}
-	next := ops.PolicyRequest{Fence: now.Version, Shares: now.Shares, Seats: now.Seats, CoreCapacity: &capacity, Reason: "chaos"}
-	_ = r.operate(at, http.MethodPost, "/api/v1/policy", next, nil) // the next tick tries again
-}
-
 // observe returns the backlog's length at the leader, or as last seen if that does not answer.
 func (b *backlog) observe(leader *node) int {
 	var status ops.Status

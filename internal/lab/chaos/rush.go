@@ -120,9 +120,6 @@ func (s *rushes) run(ctx context.Context, r *rig) error {
 		if err != nil {
 			continue
 		}
-		if s.backlog != nil {
-			r.restateCapacity(leader)
-		}
 		r.setPolicy(leader, seats)
 		wait := r.queueWait(leader)
 		if wait >= standingFrom {
