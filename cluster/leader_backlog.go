@@ -153,7 +153,13 @@ func (l *leader) readBacklog() {
 
 func (l *leader) coreAway() bool {
 	_, answers := l.gate.QueueWait(0)
-	return !answers || l.breaker.open
+	return !answers || !l.connected()
+}
+
+// connected reports whether this node can send to the core. The breaker alone gives a node that has just started a moment to connect.
+func (l *leader) connected() bool {
+	c := l.n.cfg.Connection
+	return !l.breaker.open && (c == nil || c.Up() > 0)
 }
 
 func (l *leader) backlogStop() BacklogStop {
@@ -178,7 +184,7 @@ func (l *leader) backlogStop() BacklogStop {
 // mayBook reports whether a payment of the backlog may be granted now, if only as a single try.
 func (l *leader) mayBook() bool {
 	stop := l.backlogStop()
-	canSend := !l.breaker.open && !l.closing && l.n.executors.Load() < ExecutorsMax
+	canSend := l.connected() && !l.closing && l.n.executors.Load() < ExecutorsMax
 	return canSend && (stop == BacklogMoves || stop == BacklogCore)
 }
 
