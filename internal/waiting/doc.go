@@ -32,6 +32,7 @@
 //	cluster/line_lanes.go                it calls the lanes, and forecasts their waits
 //	cluster/line_presence.go             nodes report polls, and the leader collects the reports
 //	cluster/line_steps.go                the nodes' load of password checks, text messages and the identity provider
+//	cluster/leader_backlog_forecast.go   what the room is told of the backlog, and which partners are late
 //	cluster/line_profile.go              what the room has learned, stored for the next leader
 //	cluster/line_waiting_room.go         Line, which is what every node knows; line_encoding.go sends it there
 //	cluster/journal/waiting_*.go         places and watermarks, and the commands Arrive, Enter and MoveLine
