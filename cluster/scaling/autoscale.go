@@ -138,17 +138,7 @@ func (as *Autoscaler) sample() expansion.Sample {
 	status := n.Status()
 	s := expansion.Sample{At: time.Since(as.began), Now: n.Now(), Wish: workerTargets(n, as.workersMax()), Core: as.gate.coreState(&status, n.Refused)}
 	s.Approval = n.NeedsApproval(as.config.Approval)
-	switch {
-	case !status.Line.Room.Closed:
-	case status.Line.Room.Messages:
-		s.Line = expansion.LineForMessages
-	case status.Line.Room.Provider:
-		s.Line = expansion.LineForIdentityProvider
-	case status.Line.Room.SignIns:
-		s.Line = expansion.LineForSignIns
-	default:
-		s.Line = expansion.LineForCore
-	}
+	s.Line = lineState(&status.Line.Room)
 	if r := as.config.Reconciler; r != nil {
 		state := r.State()
 		s.Runner = expansion.Runner{
@@ -161,6 +151,23 @@ func (as *Autoscaler) sample() expansion.Sample {
 	}
 	as.addFollowers(&s)
 	return s
+}
+
+// lineState returns what the line waits for.
+func lineState(room *gate.RoomSnapshot) expansion.Line {
+	switch {
+	case !room.Closed:
+		return expansion.LineOpen
+	case room.Messages:
+		return expansion.LineForMessages
+	case room.Provider:
+		return expansion.LineForIdentityProvider
+	case room.DeferrableSignIns:
+		return expansion.LineForDeferrableSignIns
+	case room.SignIns:
+		return expansion.LineForSignIns
+	}
+	return expansion.LineForCore
 }
 
 // addFollowers adds the measurements of the followers. Nodes without customers do not count.

@@ -78,3 +78,18 @@ func TestAWorkerThatIsDrainedBeforeItsFirstCustomerIsNotWaitedFor(t *testing.T) 
 	f(journal.Node{Role: journal.RoleWorker}, Report{Ready: true}, false)
 	f(journal.Node{Role: journal.RoleCoordinator, Draining: 1}, Report{}, false)
 }
+
+func TestOnlyAClosedLineThatNoSharedStepLimitsWaitsForDeferrableSignIns(t *testing.T) {
+	f := func(room gate.RoomSnapshot, want expansion.Line) {
+		t.Helper()
+		if got := lineState(&room); got != want {
+			t.Errorf("%+v: %v, want %v", room, got, want)
+		}
+	}
+	f(gate.RoomSnapshot{Closed: true, DeferrableSignIns: true}, expansion.LineForDeferrableSignIns)
+	f(gate.RoomSnapshot{Closed: true, DeferrableSignIns: true, SignIns: true}, expansion.LineForDeferrableSignIns)
+	f(gate.RoomSnapshot{Closed: true, DeferrableSignIns: true, Messages: true}, expansion.LineForMessages)
+	f(gate.RoomSnapshot{Closed: true, DeferrableSignIns: true, Provider: true}, expansion.LineForIdentityProvider)
+	f(gate.RoomSnapshot{Closed: true}, expansion.LineForCore)
+	f(gate.RoomSnapshot{DeferrableSignIns: true}, expansion.LineOpen)
+}

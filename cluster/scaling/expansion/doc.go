@@ -3,7 +3,8 @@
 // It responds to pressure on the front end: passwords that wait to be checked, busy processors, and connections. It
 // never responds to a slow core. A slow core makes everything wait at the gate, and more workers would only add to the
 // waiting calls. So the core is checked first. While the core is the bottleneck, no workers are added, however busy the
-// nodes are, and operators are told that more workers would not help.
+// nodes are, and operators are told that more workers would not help. The exception is a line in which only password checks
+// keep customers whose payments can be booked later. They do not wait for the core, so workers help even while it is away.
 //
 //	nodes ── Reading ──> Meter ── Pressure, smoothed, a few bytes ──┐
 //	gate ── Core ───────────────────────────────────────────────────┼──> Expansion.Look ──> Finding: what limits, and perhaps a Move

@@ -25,11 +25,11 @@ const (
 	GapMax = 5 * time.Second
 	// arrivalMax is how long workers that were requested or told to leave can hold up the next change. It allows for a machine's start.
 	arrivalMax = 10 * time.Minute
-	// coreSmoothing is the time constant for how often the core was found full. The gate's own experiments with fewer
+	// debounceTime is the time constant for how often a condition was found. The gate's own experiments with fewer
 	// seats last up to two seconds.
-	coreSmoothing = 3 * time.Second
-	coreFull      = 0.5 // fraction of the samples from which on the core counts as the bottleneck
-	coreFree      = 0.2 // fraction below which it no longer does
+	debounceTime = 3 * time.Second
+	debounceOn   = 0.5 // fraction of the samples from which on the condition holds
+	debounceOff  = 0.2 // fraction below which it no longer does
 )
 
 // Core is the state of the core, as seen by the gate.
@@ -54,6 +54,8 @@ const (
 	LineForCore                  // closed, because the core is at its capacity
 	LineForMessages              // closed, because the message gateway takes no more codes
 	LineForIdentityProvider      // closed, because the identity provider takes no more sign-ins
+	// Closed, and only password checks keep those in it whose payments can be booked later. The core may be full or away.
+	LineForDeferrableSignIns
 )
 
 // Runner is the provider of workers, as seen by the reconciler.
@@ -147,6 +149,25 @@ func (s *since) see(is bool, now time.Duration) {
 
 func (s *since) lasts(now, least time.Duration) bool { return s.is && now-s.at >= least }
 
+// debounced is a condition that single samples do not change.
+type debounced struct {
+	is       bool
+	fraction float64 // of the samples in which it was found, smoothed
+}
+
+// see counts a sample with a weight from 0 to 1.
+func (d *debounced) see(found bool, weight float64) {
+	d.fraction *= 1 - weight
+	if found {
+		d.fraction += weight
+	}
+	if d.fraction >= debounceOn {
+		d.is = true
+	} else if d.fraction < debounceOff {
+		d.is = false
+	}
+}
+
 // Expansion watches for bottlenecks during one leadership. Create a new one for each leadership. It is not safe for
 // concurrent use.
 type Expansion struct {
@@ -155,10 +176,10 @@ type Expansion struct {
 	last    time.Duration
 	changed time.Duration // when the target was last changed, or the leadership began
 	fence   uint64
-	full    float64 // fraction of the samples in which the core was full, smoothed
-	core    bool    // the core is the bottleneck
-	short   since   // a part of the front end is the bottleneck
-	idle    since   // every part is idle
+	core    debounced // the core is full or away
+	signIns debounced // the line is LineForDeferrableSignIns
+	short   since     // a part of the front end is the bottleneck
+	idle    since     // every part is idle
 	refused *phrase.Phrase
 	coming  arrivals
 }
@@ -198,26 +219,22 @@ func (e *Expansion) pass(s *Sample) {
 	if !e.begun || moved {
 		e.changed, e.refused = s.At, nil
 	}
-	now := 0.0
-	if s.Core != CoreFree || s.Line == LineForCore {
-		now = 1
+	weight := 1.0
+	if e.begun {
+		weight -= math.Exp(-max(dt, 0).Seconds() / debounceTime.Seconds())
 	}
-	switch {
-	case !e.begun || s.Core >= CoreStalled:
-		e.full = now
-	default:
-		e.full += (1 - math.Exp(-max(dt, 0).Seconds()/coreSmoothing.Seconds())) * (now - e.full)
+	e.signIns.see(s.Line == LineForDeferrableSignIns, weight)
+	if s.Core >= CoreStalled {
+		weight = 1
 	}
-	if e.full >= coreFull {
-		e.core = true
-	} else if e.full < coreFree {
-		e.core = false
-	}
-	e.begun, e.last, e.fence = true, s.At, s.Wish.Fence
+	e.core.see(s.Core != CoreFree || s.Line == LineForCore, weight)
+	e.begun = true
+	e.last = s.At
+	e.fence = s.Wish.Fence
 }
 
-// find determines the bottleneck. The core is checked first: while it is the bottleneck, more of anything else would
-// only increase its load.
+// find determines the bottleneck. While the core is full, more of anything else would only increase its load, except
+// for customers whose payments can wait in the backlog.
 func (e *Expansion) find(s *Sample) Finding {
 	nodes := inUse(s.Nodes)
 	f := Finding{Nodes: len(nodes)}
@@ -229,8 +246,10 @@ func (e *Expansion) find(s *Sample) Finding {
 			f.Busy[part] /= f.Nodes
 		}
 	}
-	switch {
-	case e.core:
+	switch sharedStep := s.Line == LineForMessages || s.Line == LineForIdentityProvider; {
+	case e.signIns.is && !sharedStep:
+		f.Limit = LimitSignIn
+	case e.core.is:
 		f.Limit = LimitCore
 	case s.Line == LineForMessages:
 		f.Limit = LimitMessages

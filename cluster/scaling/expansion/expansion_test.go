@@ -75,7 +75,7 @@ func TestItMovesWithinItsBoundsAfterItsPausesAndNeverForASlowCore(t *testing.T) 
 				}
 				if m := f.Move; m != nil {
 					hold(t, w, m, before, changed, began)
-					if forced := m.From < c.Min && m.To <= c.Min; m.To > m.From && !forced && (w.s.At-free > coreSmoothing || busy != w.s.At) {
+					if forced := m.From < c.Min && m.To <= c.Min; m.To > m.From && !forced && (w.s.At-free > debounceTime || busy != w.s.At) {
 						t.Fatalf("%v: out, with the core free last at %v and a part short last at %v: %+v", w.s.At, free, busy, m)
 					}
 				}

@@ -171,7 +171,7 @@ func TestScenarios(t *testing.T) {
 //	nodes 3 sign-in=96 …      so many nodes answer customers, and are as busy as that
 //	reserve 3                 besides, so many to which no customer comes
 //	core free|full|stalled|unreachable
-//	line open|sign-ins|core|messages
+//	line open|sign-ins|deferrable|core|messages|identity-provider
 //	provider ok|stuck N|cold N|failed    it runs what it is told, or so many; so many serve; it fails
 //	plan 3                    a plan or a campaign needs so many workers; 0: it ends
 //	workers                   how many run
@@ -231,7 +231,7 @@ func (w *world) do(words []string) {
 	case "core":
 		w.s.Core = map[string]Core{"free": CoreFree, "full": CoreFull, "stalled": CoreStalled, "unreachable": CoreUnreachable}[arg(1)]
 	case "line":
-		w.s.Line = map[string]Line{"open": LineOpen, "sign-ins": LineForSignIns, "core": LineForCore, "messages": LineForMessages, "identity-provider": LineForIdentityProvider}[arg(1)]
+		w.s.Line = map[string]Line{"open": LineOpen, "sign-ins": LineForSignIns, "deferrable": LineForDeferrableSignIns, "core": LineForCore, "messages": LineForMessages, "identity-provider": LineForIdentityProvider}[arg(1)]
 	case "provider":
 		w.stuck, w.cold, w.s.Runner.Problem = -1, -1, ""
 		switch arg(1) {

@@ -21,6 +21,9 @@ func (e *Expansion) text(s *Sample, f *Finding) *phrase.Phrase {
 	case LimitNone:
 		return phrase.New("limit.none", "use", f.use())
 	}
+	if e.signIns.is {
+		return phrase.New("limit.sign-in-deferrable", "percent", f.Busy[SignIn], "n", f.Nodes)
+	}
 	if s.Line == LineForSignIns && f.Limit == LimitSignIn {
 		return phrase.New("limit.sign-in-line", "percent", f.Busy[SignIn], "n", f.Nodes)
 	}
