@@ -1755,6 +1755,20 @@ components:
             start: {type: string, format: date-time}
             end: {type: string, format: date-time}
           additionalProperties: true
+        bookLater:
+          type: object
+          description: Present only while the bank honours bookBy. The advice and the expected waits are for payments without it.
+          required: [maxSeconds, accepts, forecastSeconds]
+          properties:
+            maxSeconds: {type: integer, minimum: 0, description: How far away a bookBy may be. A later one is cut to this.}
+            accepts: {type: boolean, description: 'Confirmations can be accepted for a later booking now, also while the core is away. It is false while the feed is stale, or the partner is locked.'}
+            forecastSeconds:
+              type: integer
+              minimum: 0
+              description: >
+                The most that a payment accepted now is expected to wait for its booking. It grows during an outage. A confirmation
+                is accepted if the forecast and a minute fit before its bookBy.
+          additionalProperties: true
         stale: {type: boolean, description: 'The node has no leader, or its figures are more than two seconds old. The advice is then never open.'}
         ageMs: {type: integer, minimum: 0, description: How old the figures are; absent if there are none.}
         asOf: {type: string, format: date-time}

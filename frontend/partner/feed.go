@@ -39,7 +39,12 @@ func (a *API) capacityFeed(ctx *fasthttp.RequestCtx, p *partner) {
 	if announced {
 		b = fmt.Appendf(b, `,"outage":{"start":"%s","end":"%s"}`, appendTime(nil, journal.MillisOf(outage.Start)), appendTime(nil, journal.MillisOf(outage.End)))
 	}
-	if b = fmt.Appendf(b, `,"stale":%t`, r.Stale); r.At != 0 {
+	if line := a.bank.Line(); line.BookLater > 0 {
+		accepts := line.Accepts && !r.Stale && !p.locked // the line is the last leader's word
+		b = fmt.Appendf(b, `,"bookLater":{"maxSeconds":%d,"accepts":%t,"forecastSeconds":%d}`, line.BookLater/time.Second, accepts, line.Forecast/time.Second)
+	}
+	b = fmt.Appendf(b, `,"stale":%t`, r.Stale)
+	if r.At != 0 {
 		b = fmt.Appendf(b, `,"ageMs":%d`, r.Age.Milliseconds())
 	}
 	writeJSON(ctx, append(a.appendInstant(b, "asOf", now), '}'))

@@ -84,6 +84,15 @@ func TestCapacity(t *testing.T) {
 		}
 	}, `"advice":"full"`)
 	f("stale", func(h *saleFixture) { h.bank.reportAge = 3 * time.Second }, `"advice":"busy"`, `{"redirect":null,"express":null}`, `"stale":true,"ageMs":3000`)
+	bookLater := func(accepts bool, reportAge time.Duration) func(*saleFixture) {
+		return func(h *saleFixture) {
+			h.api.bank = lined{h.bank, cluster.Line{BookLater: 4 * time.Hour, Accepts: accepts, Forecast: 95 * time.Second}}
+			h.bank.reportAge = reportAge
+		}
+	}
+	f("a backlog", bookLater(true, 0), `"advice":"open"`, `"bookLater":{"maxSeconds":14400,"accepts":true,"forecastSeconds":95}`)
+	f("a backlog that takes nothing", bookLater(false, 0), `"accepts":false`)
+	f("a backlog of a lost leader", bookLater(true, 3*time.Second), `"accepts":false`)
 	f("an outage ahead", func(h *saleFixture) {
 		h.bank.plans = []journal.Activation{maintenance(h.bank.Now()+60_000, time.Hour)}
 	}, `"advice":"open","granted`, `"outage":{"start":"2027-11-11T04:01:00.000Z","end":"2027-11-11T05:01:00.000Z"}`)
