@@ -67,6 +67,7 @@ func read(n Node, facts *verdict.Facts) (r statistics) {
 			declines = s.Declines(from)
 		}
 	})
+	r.confirmed += acceptedTraffic(n) // so customers count when they confirm, and not when the backlog is booked
 	if facts == nil {
 		return r
 	}
@@ -79,6 +80,29 @@ func read(n Node, facts *verdict.Facts) (r statistics) {
 		facts.Declines = append(facts.Declines, verdict.Decline{At: n.TimeOf(d.At), Partner: uint32(d.Partner), Customer: uint64(d.Customer), Code: d.Code})
 	}
 	return r
+}
+
+// journalViewer is a Node that shows its journal. Node itself is released, and cannot gain the method.
+type journalViewer interface {
+	View(func(*journal.Machine)) error
+}
+
+var _ journalViewer = (*cluster.Node)(nil)
+
+// acceptedTraffic returns the length of the backlog, without the payments of a rehearsal.
+func acceptedTraffic(n Node) (payments int) {
+	viewer, ok := n.(journalViewer)
+	if !ok {
+		return 0
+	}
+	_ = viewer.View(func(m *journal.Machine) { // a worker has none
+		for partner, length := range m.Backlogs {
+			if partner != RehearsalPartner {
+				payments += length
+			}
+		}
+	})
+	return payments
 }
 
 // quoted shortens an answer of the core for the verdict, which is sent to all nodes every second.
@@ -130,6 +154,8 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	facts.CoreUnreachable, facts.CoreAnswer, facts.CoreError = status.CoreShut, quoted(status.CoreAnswer), quoted(status.Obstacle)
 	facts.Closed, facts.Outage, facts.Down, facts.ConfirmWait = closedClasses(c.Node), outage(c.Node), s.workers.lost(now, members), c.ConfirmWait
 	facts.Held = status.Counts.Restored != 0
+	facts.Accepts = status.Line.Accepts
+	facts.BacklogProbing = status.Backlog.Length > 0 && status.Backlog.Stop == cluster.BacklogCore
 	facts.Full = status.Counts.StoredMax > 0 && status.Counts.Stored >= status.Counts.StoredMax
 	facts.LineWait = lineWait(&status.Line.Pace, second.Line, status.Line.Room.There)
 	if status.Line.Lanes != nil {

@@ -18,6 +18,10 @@ var (
 	withRefused = translated{" Requests refused in the last {seconds} s: {refused}.", "最近 {seconds} 秒内有 {refused} 个请求被拒绝。"}
 	withChecks  = translated{" The balancer's health checks have stopped too.", "负载均衡器的健康检查也已停止。"}
 
+	butAccepted  = translated{", but those with bookBy are accepted", "，但带 bookBy 的付款仍可确认"}
+	withBacklog  = translated{" Those with bookBy wait in the backlog instead, if they can still be booked in time.", "带 bookBy 的付款只要仍能按时扣款，就改在待扣款队列中等候。"}
+	forPasswords = translated{"Only password checks keep customers with bookBy in line. They need not wait for the core.", "带 bookBy 付款的客户仅因密码校验而排队，他们无需等待核心系统。"}
+
 	paidShare   = translated{"Of %d tries in the last %d s, %d ended in a payment.", "最近 %[2]d 秒内的 %[1]d 次尝试中，有 %[3]d 次付款成功。"}
 	waitingTime = translated{"Customers in line: %d. Longest wait for one who comes now: %s.", "%d 位客户正在排队。新到客户的最长等待时间：%s。"}
 	waitSeconds = translated{"about %d s", "约 %d 秒"}

@@ -49,12 +49,35 @@ func Judge(now time.Time, seconds []Second, facts Facts, previous Verdict) Verdi
 	} else if d.Cause != "" && !j.explains(d) {
 		j.found = slices.Insert(j.found, 0, d)
 	}
-	v, minute := verdictOf(now, j.found, previous), j.all.last(60, now).flow()
-	v.LastMinute, v.Share = &minute, t.share()
+	j.noteAcceptance()
+	v := verdictOf(now, j.found, previous)
+	v.LastMinute = new(j.all.last(60, now).flow())
+	v.Share = t.share()
 	if n := len(seconds); n > 0 && seconds[n-1].Line > 0 {
 		v.Line = &Line{Waiting: seconds[n-1].Line, WaitSeconds: int((facts.LineWait + time.Second - 1) / time.Second)}
 	}
 	return v
+}
+
+// noteAcceptance corrects the findings for customers with bookBy, who need a sign-in, but no core.
+func (j *judge) noteAcceptance() {
+	if !j.facts.Accepts {
+		return
+	}
+	onlySignIns := j.lasted(func(s *Second) bool { return s.Line > 0 && s.Bottleneck == BottleneckSignIn })
+	if onlySignIns {
+		j.add(Finding{Level: Degraded, Cause: SignInStorm, Seconds: shortWindow})
+	}
+	for i := range j.found {
+		switch f := &j.found[i]; f.Cause {
+		case SecretRefused, CoreUnreachable, CoreStopped, CoreSilent:
+			f.Accepts = f.Level == Failing
+		case CoreErrors, InDoubt: // until then, accepted payments fail like the others
+			f.Accepts = f.Level == Failing && j.facts.BacklogProbing
+		case SignInStorm:
+			f.Accepts = onlySignIns
+		}
+	}
 }
 
 // stops lists the causes under which nobody can pay, whether anybody tries or not.

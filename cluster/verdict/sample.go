@@ -71,7 +71,7 @@ type Second struct {
 
 	DeclinedByCore int `json:"declinedByCore,omitempty"` // of Declined; the others have not reached the core
 	Doubted        int `json:"doubted,omitempty"`        // by how many the payments in doubt have grown; negative if they have fallen
-	Confirmed      int `json:"confirmed,omitempty"`      // of those that have ended: confirmed by a customer on the bank's pages, except in a rehearsal
+	Confirmed      int `json:"confirmed,omitempty"`      // of those that have ended or joined the backlog: confirmed by a customer on the bank's pages, except in a rehearsal
 
 	RefusedBusy   int `json:"refusedBusy,omitempty"`
 	RefusedSignIn int `json:"refusedSignIn,omitempty"`
@@ -154,6 +154,9 @@ type Facts struct {
 	Held            bool          // debits and refunds are refused after a restore
 	Down            []uint32      // nodes that are lost, and were not meant to be
 	CutOff          []uint32      // nodes that cannot reach the core
+
+	Accepts        bool // confirmations with bookBy may join the backlog
+	BacklogProbing bool // accepted payments wait because the core fails, and are tried only singly
 
 	Reports map[uint32]*NodeReport // of the nodes that are not down
 

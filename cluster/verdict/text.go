@@ -3,6 +3,7 @@ package verdict
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -40,6 +41,9 @@ func (t translated) in(l Language) string {
 // Text returns the first finding in words, with the share of those who have paid and the waiting time.
 func (v Verdict) Text(l Language) Text {
 	text := v.Finding.Text(l)
+	if slices.ContainsFunc(v.Also, func(f Finding) bool { return f.Cause == SignInStorm && f.Accepts }) {
+		text.NoHelp = "" // more nodes do help
+	}
 	if s := v.Share; s != nil && v.Level != Good {
 		text.Share = fmt.Sprintf(paidShare.in(l), s.Tried, s.Seconds, s.Paid)
 	}
@@ -52,9 +56,11 @@ func (v Verdict) Text(l Language) Text {
 // Texts returns all findings in words. Only the first says what would not help, because it is the decision.
 func (v Verdict) Texts(l Language) (all []Text) {
 	for i, f := range v.Findings() {
-		if all = append(all, f.Text(l)); i > 0 {
-			all[i].NoHelp = ""
-		}
+		all = append(all, f.Text(l))
+		all[i].NoHelp = ""
+	}
+	if len(all) > 0 {
+		all[0].NoHelp = v.Text(l).NoHelp
 	}
 	return all
 }
@@ -90,6 +96,10 @@ func (f Finding) Text(l Language) Text {
 		"{name}", cmp.Or(name, "?"), "{cause}", string(f.Cause), "{named}", strconv.Itoa(int(StoppedNamedFor.Minutes())),
 	).Replace
 	headline := cmp.Or(headlines[f.Level], headlines[Unknown]).in(l)
+	inOutage := f.Accepts && f.Cause != SignInStorm
+	if inOutage {
+		headline += butAccepted.in(l)
+	}
 	switch summary := fill(e.summary.in(l)); {
 	case f.Cause == NodeDown:
 		headline = headlines[Good].in(l) + but.in(l) + summary
@@ -108,6 +118,11 @@ func (f Finding) Text(l Language) Text {
 		cause += withUsual.in(l)
 	case f.Cause == TrafficStopped && f.Name == ByBalancer:
 		cause += withChecks.in(l)
+	case f.Cause == SignInStorm && f.Accepts && f.Count == 0:
+		cause = forPasswords.in(l)
+	}
+	if inOutage {
+		cause += withBacklog.in(l)
 	}
 	if refused > 0 {
 		cause += withRefused.in(l)

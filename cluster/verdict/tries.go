@@ -28,9 +28,11 @@ func (j *judge) measure() (t tries) {
 	lost := max(t.ended.sum(unpaid), 0)
 	t.stuck = min(max(t.ended.sum(doubted), 0), lost)
 	t.failed = lost - t.stuck
-	if quiet := t.ended.tail(t.ended.silence(func(s *Second) int { return max(unpaid(s), 0) })); len(quiet) >= longWindow {
+	quiet := t.ended.tail(t.ended.silence(func(s *Second) int { return max(unpaid(s), 0) }))
+	if len(quiet) >= longWindow && !j.facts.BacklogProbing { // whose tries are up to a minute apart
 		// Failures are past. Those in doubt are still trying, and count until a later payment is settled.
-		if t.failed = 0; quiet.sum(func(s *Second) int { return max(s.Settled+unpaid(s), 0) }) > 0 {
+		t.failed = 0
+		if quiet.sum(func(s *Second) int { return max(s.Settled+unpaid(s), 0) }) > 0 {
 			t.stuck = 0
 		}
 	}

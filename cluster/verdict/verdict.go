@@ -92,6 +92,8 @@ type Finding struct {
 	Nodes       []uint32 `json:"nodes,omitempty"`
 	Partner     uint32   `json:"partner,omitempty"`
 	Name        string   `json:"name,omitempty"`
+	// Accepts says that payments with bookBy are accepted in spite of a failing core, or that only a SignInStorm keeps them waiting.
+	Accepts bool `json:"accepts,omitempty"`
 }
 
 // Verdict says whether payments are getting through, and if not, why.

@@ -220,6 +220,14 @@ groups:
         annotations:
           summary: 'A payment has been in doubt for {{ $value | humanizeDuration }}'
           action: Ask the core's operators why it does not say what became of the payment. netbank keeps asking. Once they know, netbank payments resolve ends it
+      # A long backlog is normal in a sale. The window bridges a change of the leader.
+      - alert: NetbankBacklogLate
+        expr: max by (job, bank) (max_over_time(netbank_journal_backlog_late_partners[30s])) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: 'Accepted payments of {{ $value }} partners may miss their bookBy, and would then end unpaid'
+          action: netbank status names the partners, and says why. See docs/runbook.md#the-backlog-is-late
       - alert: NetbankCustomersWait
         expr: max by (job, bank) (netbank_line_closed) == 1
         for: 1m
@@ -314,7 +322,7 @@ groups:
           max by (job, bank, code) (netbank_condition{severity="warning",
           code!~"no-quorum|coordinator-down|standby-down|worker-too-old|clock-wrong|disk-nearly-full|disk-filling|load-shedding",
           code!~"core-unreachable|core-answers-unreadable|core-on-standby|core-inquiries-distrusted|node-cut-off|core-silent|core-full",
-          code!~"held|in-doubt|disagreements|journal-filling|gateway-failing|risk-engine-silent|notices-late|notices-lost",
+          code!~"held|in-doubt|backlog-late|disagreements|journal-filling|gateway-failing|risk-engine-silent|notices-late|notices-lost",
           code!~"archive-failing|archive-behind|archive-unrestorable|certificate-expires|node-certificate-expires|expires-soon"}) == 1
         for: 5m
         labels: {severity: ticket}

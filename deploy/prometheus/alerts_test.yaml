@@ -243,6 +243,23 @@ tests:
             exp_annotations:
               summary: The archive has no snapshot that a restore could begin with
               action: Run netbank backup now. netbank status says what is wrong with the archive
+  - name: a backlog pages only if payments stay at risk, also across a change of the leader
+    interval: 15s
+    input_series:
+      - {series: 'netbank_journal_backlog_forecast_seconds{instance="a"}', values: 3600x80}
+      - {series: 'netbank_journal_backlog_late_partners{instance="a"}', values: 0x4 1 0x13 2x2 0x57}
+      - {series: 'netbank_journal_backlog_late_partners{instance="b"}', values: 0x23 2x56}
+      - {series: 'netbank_condition{instance="b",code="backlog-late",severity="warning"}', values: 0x23 1x56}
+    alert_rule_test:
+      - {alertname: NetbankBacklogLate, eval_time: 2m15s}
+      - {alertname: NetbankNeedsAttention, eval_time: 15m}
+      - alertname: NetbankBacklogLate
+        eval_time: 6m15s
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: Accepted payments of 2 partners may miss their bookBy, and would then end unpaid
+              action: netbank status names the partners, and says why. See docs/runbook.md#the-backlog-is-late
   - name: what ends is announced once, and a join token only on its last day
     interval: 1m
     input_series:

@@ -2772,6 +2772,7 @@ components:
         nodes: {type: array, items: {type: integer}}
         partner: {type: integer}
         name: {type: string, description: "Of the partner or the class, the balancer's address, or the core's response code or answer."}
+        accepts: {type: boolean, description: "Payments with bookBy are accepted although the core fails. With sign-in-storm: only password checks keep their customers in line."}
     Health:
       description: The verdict on the whole cluster, with the evidence for its worst finding.
       type: object
@@ -2788,6 +2789,7 @@ components:
         nodes: {type: array, items: {type: integer}}
         partner: {type: integer}
         name: {type: string, description: "Of the partner or the class, the balancer's address, or the core's response code or answer."}
+        accepts: {type: boolean, description: "Payments with bookBy are accepted although the core fails. With sign-in-storm: only password checks keep their customers in line."}
         also: {type: array, items: {$ref: '#/components/schemas/Finding'}, description: "Further findings."}
         since: {type: string, format: date-time, description: "When level or cause last changed."}
         at: {type: string, format: date-time, description: "When the verdict was made. After 5 seconds its level is unknown."}
@@ -2896,6 +2898,8 @@ components:
           properties:
             length: {type: integer}
             oldestSeconds: {type: integer, description: "Since the earliest acceptance."}
+            forecastSeconds: {type: integer, description: "The most that booking all of them is expected to take. It grows while the backlog stands. Missing without the leader's figures."}
+            late: {type: array, items: {type: integer}, description: "The partners that have payments which may miss their bookBy."}
             stop: {type: string, enum: [held, unchecked, archive, clock, closed, core], description: "Why it does not move. The seconds in which a new leader checks the archive are left out. Without the leader's figures, only held is known."}
             paused: {type: array, items: {type: integer}, description: "The partners whose payments are tried singly, because the core has approved none of their last ones."}
         outboxLagSeconds: {type: integer, description: "How long the oldest webhook has waited at the leader for its first attempt. Missing: less than a second."}

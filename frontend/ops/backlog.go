@@ -73,6 +73,10 @@ func (p *port) backlogOf(s *cluster.BacklogStatus) *BacklogStatus {
 	b := &BacklogStatus{Length: s.Length, Stop: string(stop)}
 	if s.Length > 0 {
 		b.OldestSeconds = int(max(p.Bank.Now()-s.Oldest, 0) / 1000)
+		b.ForecastSeconds = int(s.Forecast.Seconds())
+	}
+	for _, partner := range s.Late {
+		b.Late = append(b.Late, uint32(partner))
 	}
 	for _, partner := range s.Paused {
 		b.Paused = append(b.Paused, uint32(partner))
@@ -92,22 +96,31 @@ func (p *port) archiveStaysAway() bool {
 	return a == nil || a.Problem != "" || a.LagMillis >= cluster.ArchiveAgeMax.Milliseconds()
 }
 
-// adviseBacklog says why accepted payments are not booked, or none is accepted.
+// adviseBacklog says why accepted payments are not booked, or none is accepted, and whose may come too late.
 func (s *nodeStatus) adviseBacklog() {
 	b := s.Backlog
+	if b == nil {
+		return
+	}
+	if len(b.Late) > 0 {
+		s.advise(phrase.New("advice.backlog-late", "partners", partnerList(b.Late)))
+	}
 	switch {
-	case b == nil:
 	case b.Length == 0:
 		s.advise(phrase.New("advice.backlog-not-accepting"))
 	case b.Stop != "":
 		s.advise(phrase.Word("advice.backlog", b.Stop))
 	case len(b.Paused) > 0: // a sick core pauses partners too
-		var partners []string
-		for _, id := range b.Paused {
-			partners = append(partners, fmt.Sprint(id))
-		}
-		s.advise(phrase.New("advice.backlog-paused", "partners", strings.Join(partners, ", ")))
+		s.advise(phrase.New("advice.backlog-paused", "partners", partnerList(b.Paused)))
 	}
+}
+
+func partnerList(ids []uint32) string {
+	var partners []string
+	for _, id := range ids {
+		partners = append(partners, fmt.Sprint(id))
+	}
+	return strings.Join(partners, ", ")
 }
 
 // stoppedOfCustomer says what the end of a customer's access does to that customer's accepted payments, if there are any. It names

@@ -70,7 +70,9 @@ func checkBacklogContract(c *contract) {
 	j.err = nil
 	c.check(h, "POST", backlogReleasePath, "", reason, 200)
 	b := &fakeBank{}
-	b.status.Backlog = cluster.BacklogStatus{Backlog: journal.Backlog{Length: 1}, Stop: cluster.BacklogCore, Paused: []journal.PartnerID{1}}
+	b.status.Backlog = cluster.BacklogStatus{
+		Backlog: journal.Backlog{Length: 1}, Stop: cluster.BacklogCore, Paused: []journal.PartnerID{1}, Forecast: time.Minute, Late: []journal.PartnerID{1},
+	}
 	c.check(newPort(c.t, b), "GET", "/api/v1/status", "", "", 200)
 }
 
@@ -108,6 +110,8 @@ func TestBacklog_EachLastingStopHasItsCondition(t *testing.T) {
 		f(cluster.BacklogStatus{Backlog: some, Stop: stop}, fresh, "backlog-stopped")
 	}
 	f(cluster.BacklogStatus{Backlog: some, Paused: []journal.PartnerID{1}}, fresh, "backlog-partner-paused")
+	f(cluster.BacklogStatus{Backlog: some, Forecast: time.Hour}, fresh, "")
+	f(cluster.BacklogStatus{Backlog: some, Forecast: time.Hour, Late: []journal.PartnerID{1}}, fresh, "backlog-late")
 }
 
 // journalOperators is the OperatorReader of a journalBank.
@@ -176,10 +180,11 @@ func TestBacklog_EveryNodeShowsWhyItStands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n fakeNetwork
 		leader := n.join(t, 1, 1)
-		leader.bank.status.Backlog = cluster.BacklogStatus{Backlog: journal.Backlog{Length: 7}, Stop: cluster.BacklogCore}
+		leader.bank.status.Backlog = cluster.BacklogStatus{Backlog: journal.Backlog{Length: 7}, Stop: cluster.BacklogCore, Forecast: 95 * time.Second, Late: []journal.PartnerID{3, 5}}
 		for _, m := range []member{leader, n.join(t, 2, 1), n.join(t, 4, 1)} {
 			expectAnswer(t, m.askAs("ann", "GET", "/api/v1/status", ""), 200, `"length":7`, `"stop":"core"`, `"backlog-stopped"`)
-			expectAnswer(t, m.askAs("ann", "GET", "/", ""), 200, `id="backlog"`, "the core is away or failing")
+			expectAnswer(t, m.askAs("ann", "GET", "/api/v1/status", ""), 200, `"forecastSeconds":95`, `"late":[3,5]`, `"backlog-late"`)
+			expectAnswer(t, m.askAs("ann", "GET", "/", ""), 200, `id="backlog"`, "the core is away or failing", "booked within 95 s", ">3, 5<")
 		}
 	})
 }

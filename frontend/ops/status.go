@@ -25,6 +25,7 @@ type nodeStatus struct {
 	unmatched      int            // open lost bookings without a payment ID
 	settingsNotes  sentences      // Config.SafeguardsOff
 	electing       bool           // calls wait for the next leader
+	accepts        bool           // confirmations with bookBy may join the backlog
 }
 
 // lineOf converts the state of the line; nil: there is no line.
@@ -193,6 +194,7 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 	out.scheduleAdvice, out.closedByPlan = slices.Concat(p.planAdvice(), p.campaignAdvice(), p.lockAdvice()), p.closedByPlan()
 	out.Line = p.lineOf(&s)
 	out.Backlog = p.backlogOf(&s.Backlog)
+	out.accepts = s.Line.Accepts
 	for c := range gate.Class(gate.Classes) {
 		line := ClassStatus{Class: c.String(), Queued: s.Gate.QueuedBy[c], Inside: s.Gate.TakenBy[c], WaitMillis: int(s.Gate.Wait[c].Milliseconds())}
 		if refusal, refused := p.Bank.Refused(c); refused {

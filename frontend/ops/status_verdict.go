@@ -83,6 +83,8 @@ func (s *nodeStatus) stopsPayments(c Checked) bool {
 func (s *nodeStatus) refusal() *phrase.Phrase {
 	plan := gate.Plan.String()
 	switch confirm := s.refused(gate.Confirm); {
+	case confirm != "" && s.accepts:
+		return phrase.New("verdict.only-book-by", "code", phrase.Word("word.refusal", confirm))
 	case confirm != "":
 		return phrase.New("verdict.confirmations", "code", phrase.Word("word.refusal", confirm))
 	case s.refused(gate.SignIn) == plan:

@@ -126,13 +126,15 @@ type nodeProgram struct {
 	PasswordHash string `enum:"cheap" required:""`
 	ClockFile    string
 	SyncFile     string
-	NeverDown    bool   // all time before this start counts as uptime, which is too costly to simulate for days
-	DiskFile     string // has the free megabytes of a disk of 100,000; without it, half is free
+	NeverDown    bool    // all time before this start counts as uptime, which is too costly to simulate for days
+	DiskFile     string  // has the free megabytes of a disk of 100,000; without it, half is free
+	SignIns      float64 // passwords a second that the node reports it can check; 0: no limit
 }
 
 func (n *nodeProgram) Run(ctx context.Context, network sockets, logger *slog.Logger) error {
 	n.Version, n.Lab = cli.Version(), config.Lab{Network: network, Params: session.Cheap, AllowCheapHash: true}
 	n.Lab.SegmentBytes, n.SessionCache = 1<<20, min(n.SessionCache, 5000) // the full sizes would take most of the time of a start
+	n.Lab.SignInsPerSecond = n.SignIns
 	n.Lab.DiskSpace = func() (free, size int64, err error) {
 		free = 50_000
 		if text, absent := os.ReadFile(n.DiskFile); absent == nil {

@@ -28,6 +28,9 @@ func (t *terminal) printBacklog(b *ops.BacklogStatus) {
 		return
 	}
 	t.say("backlog   %s, the oldest for %v", plural(b.Length, "accepted payment"), b.Age())
+	if b.ForecastSeconds > 0 {
+		t.say("          forecast: booked within %v", b.Forecast())
+	}
 	if b.Stop != "" {
 		t.say("          stopped: %s", b.Why())
 	}

@@ -100,6 +100,7 @@ var table = []Row{
 	row("backlog-needs-archive", Warning, Cluster, "advice.backlog.unchecked", "advice.backlog.archive", "advice.backlog-not-accepting"),
 	row("backlog-stopped", Warning, Cluster, "advice.backlog.core", "advice.backlog.closed", "advice.backlog.clock"),
 	row("backlog-partner-paused", Warning, Cluster, "advice.backlog-paused"),
+	row("backlog-late", Warning, Cluster, "advice.backlog-late"),
 	row("in-doubt", Warning, Cluster, "advice.in-doubt"),
 	row("left-in-doubt", Warning, Cluster, "advice.left-in-doubt"),
 	row("unmatched-bookings", Warning, Cluster, "advice.unmatched"),

@@ -11,6 +11,10 @@ import (
 type BacklogStatus struct {
 	Length        int `json:"length"`
 	OldestSeconds int `json:"oldestSeconds"` // since the earliest acceptance
+	// ForecastSeconds is the most that booking all of them is expected to take. Only the leader knows it, and Late.
+	ForecastSeconds int `json:"forecastSeconds,omitempty"`
+	// Late are the partners that have payments which may miss their bookBy.
+	Late []uint32 `json:"late,omitempty"`
 	// Stop says why it does not move: held, unchecked, archive, clock, closed or core. Only the leader knows any but held.
 	Stop string `json:"stop,omitempty"`
 	// Paused are the partners whose payments are tried singly, because the core has approved none of their last ones.
@@ -19,6 +23,11 @@ type BacklogStatus struct {
 
 // Age returns OldestSeconds as a duration.
 func (b *BacklogStatus) Age() time.Duration { return time.Duration(b.OldestSeconds) * time.Second }
+
+// Forecast returns ForecastSeconds as a duration.
+func (b *BacklogStatus) Forecast() time.Duration {
+	return time.Duration(b.ForecastSeconds) * time.Second
+}
 
 // Why returns Stop in words.
 func (b *BacklogStatus) Why() *phrase.Phrase { return phrase.Word("word.backlog", b.Stop) }
