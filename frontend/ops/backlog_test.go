@@ -201,3 +201,16 @@ func TestABookingThatWasFoundWhileItsPaymentWasHeldIsNotForgotten(t *testing.T) 
 	}
 	sendAs(t, h, "ann", "POST", "/api/v1/payments/unbooked/resolve", `{"outcome":"not-charged","reason":"x"}`, 409)
 }
+
+func TestBacklog_TheHeadlineDoesNotRefuseWhatIsAccepted(t *testing.T) {
+	f := func(accepts bool, want string) {
+		t.Helper()
+		s := nodeStatus{accepts: accepts}
+		s.Classes = []ClassStatus{{Class: "confirm", Refused: "stalled"}}
+		if got := s.refusal().String(); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+	f(true, "New confirmations without bookBy are being refused: stalled")
+	f(false, "New confirmations are being refused: stalled")
+}

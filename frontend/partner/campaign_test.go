@@ -116,6 +116,8 @@ func (c *contract) campaigns() {
 	c.check(h.fixture, "POST", pathPayments, pathPayments, orderJSON, 201) // with the grant's headers
 	h.bank.plans, h.bank.reportAge = []journal.Activation{maintenance(h.bank.Now()-5000, time.Hour)}, 3*time.Second
 	c.check(h.fixture, "GET", pathCapacity, pathCapacity, "", 200)
+	h.api.bank = lined{h.bank, cluster.Line{BookLater: time.Hour, Forecast: time.Minute}}
+	c.check(h.fixture, "GET", pathCapacity, pathCapacity, "", 200)
 	h.moveTo("2027-11-12 12:30:00")
 	c.check(h.fixture, "DELETE", pathCampaign, path, "", 409)
 	for _, method := range []string{"GET", "DELETE"} {

@@ -143,11 +143,7 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	if l := v.Line; l != nil {
 		t.printLine(l)
 	}
-	for _, c := range v.Classes {
-		if c.Refused != "" {
-			t.say("          refused now: %s (%s)", c.Class, c.Refused)
-		}
-	}
+	t.printRefusals(v)
 	if v.Drill && v.Core.Reachable {
 		t.say("core      none, unless --drill-core names a simulated one")
 	} else if v.Core.Reachable {
@@ -174,6 +170,20 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 		}
 		t.say("")
 		t.printMembers(&members, asked)
+	}
+}
+
+func (t *terminal) printRefusals(v *ops.Status) {
+	accepts := v.Health != nil && v.Health.Accepts
+	for _, c := range v.Classes {
+		paying := c.Class == gate.Confirm.String() || c.Class == gate.SignIn.String()
+		switch {
+		case c.Refused == "":
+		case accepts && paying && c.Refused != gate.Plan.String():
+			t.say("          refused now: %s (%s), except for payments with bookBy", c.Class, c.Refused)
+		default:
+			t.say("          refused now: %s (%s)", c.Class, c.Refused)
+		}
 	}
 }
 
