@@ -5,7 +5,6 @@ import (
 
 	"netbank/cluster/gate"
 	"netbank/internal/waiting"
-	"netbank/internal/waiting/pacing"
 )
 
 // offersMax is how many offers of one partner wait in the gate, as at a real leader.
@@ -19,7 +18,7 @@ type backlog struct {
 	underWay int // offers, and grants without an answer
 	throttle waiting.Throttle
 	movedAt  time.Duration
-	forecast pacing.Forecast // as of the last tick
+	forecast gate.Forecast // as of the last tick
 }
 
 func (b *backlog) length() int { return len(b.bookBy[saleCrowd]) + len(b.bookBy[otherCrowd]) }
@@ -88,7 +87,7 @@ func (r *run) tickBacklog(load *gate.Load) {
 			}
 		}
 	}
-	state := pacing.Backlog{Length: b.length(), Offered: b.offers[saleCrowd] + b.offers[otherCrowd]}
+	state := gate.Backlog{Length: b.length(), Offered: b.offers[saleCrowd] + b.offers[otherCrowd]}
 	if !load.Halted && !b.throttle.Probing() {
 		b.movedAt = r.now
 		state.Ready = state.Length

@@ -20,6 +20,8 @@ type (
 	Pace         = pacing.Pace         // how fast the line is expected to move
 	Group        = pacing.Group        // people in line who have come one after the other
 	Turn         = pacing.Turn         // when a place in line will probably be called
+	Backlog      = pacing.Backlog      // the accepted payments that wait for the core, as a Room is told of them
+	Forecast     = pacing.Forecast     // how long they wait at most
 )
 
 // Limits of a Room.
