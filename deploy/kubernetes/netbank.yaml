@@ -12,6 +12,8 @@ hold-payments: true
 # prefix-cookies: true
 # With an identity provider, customers confirm a freeze. Turn it on in a new bank, or once no pod runs 0.6.0 or older.
 # confirm-freeze: true
+# Lets a confirmed payment wait for the core, so that its customer need not. Turn it on in a new bank, or once no pod runs 0.6.0 or older.
+# book-later: 4h
 # Without a gateway that sends codes to customers' phones, remove both lines.
 message-gateway: https://sms.bank.example/v1/messages
 message-gateway-token-file: /gateway/token

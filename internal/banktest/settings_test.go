@@ -20,6 +20,7 @@ var leftOut = map[string][]string{
 	"there is no balancer":                           {"proxy-from"},
 	"no other cluster uses the core":                 {"reference-range"},
 	"there is no provider; UseProvider adds it":      {"confirm-freeze"},
+	"released nodes refuse it; set Dev.BookLater":    {"book-later"},
 	"only partners use TLS":                          {"core-pin", "customer-cert", "customer-key", "prefix-cookies", "operator-cert", "operator-key", "operator-ca"},
 }
 

@@ -62,6 +62,8 @@ type Dev struct {
 
 	FairLine bool `help:"Share the line's turns among partners, and let better tiers go ahead. Without it, all wait in one line." default:"true" negatable:""`
 
+	BookLater time.Duration `help:"How long a confirmed payment with bookBy may wait for the core: 6m to 24h. The bank then has an archive in its data directory. 0 or --no-line turns both off." default:"4h"`
+
 	CoreURL      string        `name:"core-url" help:"Start no core, because your own speaks JSON over HTTP at this URL. See docs/core-http.md."`
 	CorePin      string        `help:"For your own core with TLS: its certificate (PEM file)." type:"path"`
 	CoreCA       string        `name:"core-ca" help:"With --core-url, instead of --core-pin: the authority that signs the core's certificate (PEM file)." type:"path"`
@@ -102,7 +104,7 @@ type Dev struct {
 	BalancerLog io.Writer `kong:"-"`
 	// Transport carries the requests of Seed; nil: the default.
 	Transport http.RoundTripper `kong:"-"`
-	// Archive is the directory of an archive with the settings of `netbank init`; empty: none.
+	// Archive is the directory of an archive with the settings of `netbank init`; empty: none, unless BookLater needs one.
 	Archive string `kong:"-"`
 	// HoldPayments is --hold-payments of the bank.
 	HoldPayments bool `kong:"-"`
@@ -287,10 +289,13 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	if d.HoldPayments {
 		args = append(args, "--hold-payments")
 	}
-	if d.Archive != "" {
-		args = append(args, "--archive", d.Archive, "--archive-snapshot-change=10")
+	if d.Archive != "" || d.booksLater() {
+		args = append(args, "--archive", cmp.Or(d.Archive, d.path("archive")), "--archive-snapshot-change=10")
 	} else if switchedOn(archiveVariable) {
 		args = append(args, "--archive", d.path("archive"))
+	}
+	if d.booksLater() {
+		args = append(args, "--book-later", d.BookLater.String())
 	}
 	if d.Sandbox {
 		args = append(args, "--sandbox")
@@ -326,6 +331,9 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	}
 	return args
 }
+
+// booksLater reports whether the bank gets --book-later, of which it would warn without the line.
+func (d *Dev) booksLater() bool { return d.BookLater != 0 && !d.NoLine }
 
 // customerURL returns the URL of the customer pages at the balancer's or a node's address.
 func (d *Dev) customerURL(addr string) string {

@@ -302,3 +302,22 @@ func TestSimulatedProviderListensOnlyOnLoopback(t *testing.T) {
 		}
 	}
 }
+
+func TestDemoBooksLaterWithAnArchive_UnlessThatOrTheLineIsOff(t *testing.T) {
+	f := func(want bool, flags ...string) {
+		t.Helper()
+		d := new(Dev)
+		if _, err := cli.Parser(d, "dev", "").Parse(append(flags, "--data-dir=/demo")); err != nil {
+			t.Fatal(err)
+		}
+		args := strings.Join(d.BankArgs(), " ")
+		for _, flag := range []string{"--archive /demo/archive", "--book-later 4h"} {
+			if strings.Contains(args, flag) != want {
+				t.Errorf("%q: %s is wanted: %v, in %s", flags, flag, want, args)
+			}
+		}
+	}
+	f(true)
+	f(false, "--book-later=0")
+	f(false, "--no-line")
+}

@@ -35,6 +35,7 @@ func MeasuresInitSettings() bool { return switchedOn(initVariable) }
 // UseInitSettings gives the bank the settings that `netbank init` writes, instead of its own number of seats.
 func (d *Dev) UseInitSettings() {
 	d.Archive = d.path("archive")
+	d.BookLater = 4 * time.Hour
 	d.HoldPayments = true
 	d.CoreSeatsAuto = true
 	d.CoreFixed = false

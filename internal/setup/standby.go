@@ -20,7 +20,7 @@ const (
 	// standbyState is in HAProxy's folder.
 	standbyState = "standby.state"
 	// coordinatorKeys are the settings that a standby does not take over from a coordinator.
-	coordinatorKeys = `peer-\w+|operator-advertise|role|bootstrap-expect|join[\w-]*|archive[\w-]*|scale[\w-]*|traffic|campaign-lead|core-capacity`
+	coordinatorKeys = `peer-\w+|operator-advertise|role|bootstrap-expect|join[\w-]*|archive[\w-]*|scale[\w-]*|traffic|campaign-lead|core-capacity|book-later`
 )
 
 // runsOn reports whether the bank has a node on a machine.

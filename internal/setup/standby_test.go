@@ -57,7 +57,7 @@ func TestStandbysAreInAllFilesAndFollowTheCoordinators(t *testing.T) {
 	b.has("printed", "deploy.sh workers/10.0.0.21 workers/reserve.bank.example\n")
 	for _, host := range []string{"10.0.0.21", "reserve.bank.example"} {
 		b.has("workers/"+host+"/"+NodeFile, "role: worker\nstandby: true\n", "join-by-key: true", "data-dir:", `operator-advertise: "`+host+`:9090"`,
-			"10.0.0.1:7000", "10.0.0.4:7000", "10.0.0.5:7000", "!10.0.0.3", "!10.0.0.1:8080", "!bootstrap", "!archive", "!scale:")
+			"10.0.0.1:7000", "10.0.0.4:7000", "10.0.0.5:7000", "!10.0.0.3", "!10.0.0.1:8080", "!bootstrap", "!archive", "!book-later", "!scale:")
 		b.has("workers/"+host+"/netbank-worker.service", "TZ=Asia/Shanghai", "!ReadWritePaths")
 		b.has(haproxyFile, host+":8080 port 9090", host+":8443 port 9090")
 		b.has("haproxy/"+standbyState, "customers 0 standby-"+host, "partners 0 standby-"+host)
@@ -113,7 +113,7 @@ func TestNodesGetTheBanksConnectionsWithTheirFiles(t *testing.T) {
 		b.has(folder+"message-gateway-token", "hush")
 	}
 	b.has("nodes/10.0.0.3/"+NodeFile, "core-capacity: 800\n", "archive-credentials: archive-credentials\n")
-	b.has("nodes/10.0.0.3/"+NodeFile, "archive-virtual-hosted: true\n", "archive-snapshot-change: 10\n")
+	b.has("nodes/10.0.0.3/"+NodeFile, "archive-virtual-hosted: true\n", "archive-snapshot-change: 10\n", "book-later: 4h\n")
 	b.has("nodes/10.0.0.3/archive-credentials", "hush")
 	b.has("workers/10.0.0.21/archive-credentials", "!hush")
 	b.has("printed", "s3://bucket/bank", "!mounted", "!policy set", "!simulated", "!no --message-gateway")

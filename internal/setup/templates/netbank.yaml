@@ -36,6 +36,8 @@ fair-line: true
 archive: {{printf "%q" .ArchiveDir}}{{.Given "archive-"}}
 # A new snapshot waits until the log since the last one has this percentage of its size.
 archive-snapshot-change: 10
+# If its partner allows it, a confirmed payment waits this long at most for the core, and its customer leaves. See docs/backlog.md.
+book-later: 4h
 
 # HAProxy's addresses. Connections from them must tell the client's address.
 {{if .Balancers}}proxy-from:
