@@ -102,6 +102,15 @@ type Capacity struct {
 	Stale  bool      `json:"stale"`
 	AgeMs  int       `json:"ageMs"`
 	AsOf   time.Time `json:"asOf"`
+
+	BookLater BookLater `json:"bookLater"` // zero if the bank does not offer it
+}
+
+// BookLater says whether, and how much later, the bank books payments that have a BookBy.
+type BookLater struct {
+	MaxSeconds      int  `json:"maxSeconds"`
+	Accepts         bool `json:"accepts"`
+	ForecastSeconds int  `json:"forecastSeconds"`
 }
 
 // Outage is a time in which the bank takes no payments.
