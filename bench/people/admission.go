@@ -20,17 +20,18 @@ type Admission struct {
 
 // Wait is a customer's time in the line, and what came of it.
 type Wait struct {
-	Came  time.Duration `json:"cameNs"` // when the customer arrived, since Outcome.Start
-	Took  time.Duration `json:"tookNs"` // from the first waiting page to the first form, or until the customer left; 0: there was no such page
-	LetIn bool          `json:"letIn,omitempty"`
-	Paid  bool          `json:"paid,omitempty"`
+	Came   time.Duration `json:"cameNs"`   // when the customer arrived, since Outcome.Start
+	Took   time.Duration `json:"tookNs"`   // from the first waiting page to the first form, or until the customer left; 0: there was no such page
+	Stayed time.Duration `json:"stayedNs"` // the whole visit, with the line, reading and typing
+	LetIn  bool          `json:"letIn,omitempty"`
+	Paid   bool          `json:"paid,omitempty"`
 	// Unfinished means that the customer was still in line when the run ended.
 	Unfinished bool `json:"unfinished,omitempty"`
 }
 
 // traceWait records the Wait of a visit that has ended.
 func (c *customer) traceWait(v load.Verdict) {
-	w := Wait{Came: c.v.Intended, Took: c.waited, LetIn: c.entered > 0, Paid: c.word == "ACSC"}
+	w := Wait{Came: c.v.Intended, Took: c.waited, Stayed: c.v.Now() - c.v.Intended, LetIn: c.entered > 0, Paid: c.word == "ACSC"}
 	if c.lined > 0 { // the last poll had no answer
 		w.Took += c.v.Now() - c.lined
 	}

@@ -48,7 +48,7 @@ func TestCustomerStaysAtAWarningButLeavesWithoutTimeToPay(t *testing.T) {
 	if len(o.Admissions) > 0 {
 		t.Errorf("the customer counts as let in: %+v", o.Admissions)
 	}
-	if want := []Wait{{Took: 10*time.Second - firstInstant}}; !slices.Equal(o.Waits, want) {
+	if want := []Wait{{Took: 10*time.Second - firstInstant, Stayed: 10 * time.Second}}; !slices.Equal(o.Waits, want) {
 		t.Errorf("waits %+v, want %+v", o.Waits, want)
 	}
 }
@@ -58,9 +58,44 @@ func TestWaitLastsFromTheFirstWaitingPageToTheTurn(t *testing.T) {
 	b.script = func(name string, _ *scripted, times int) *event {
 		return &event{waits: times <= map[string]int{"GET": 1, "GET wait": 3}[name]}
 	}
-	got := visits(t, b, 1, Job{Kind: Flow, Habits: Patient(), Trace: true}).Waits
-	if want := []Wait{{Took: 15*time.Second - firstInstant, LetIn: true, Paid: true}}; !slices.Equal(got, want) {
+	got := visits(t, b, 1, Job{Kind: Flow, Trace: true}).Waits
+	if want := []Wait{{Took: 15*time.Second - firstInstant, Stayed: 15 * time.Second, LetIn: true, Paid: true}}; !slices.Equal(got, want) {
 		t.Errorf("waits %+v, want %+v", got, want)
+	}
+}
+
+func TestCustomerLeavesAtTheAcceptedPageButNotAtAnotherThatIsPending(t *testing.T) {
+	f := func(name string, want load.Outcome, again string, told string) {
+		t.Helper()
+		b := newBank(t)
+		b.script = func(request string, o *scripted, _ int) *event {
+			if request != "POST code" {
+				return nil
+			}
+			return &event{after: 2 * time.Second, answer: b.page(200, "Netbank-Page: "+name+"\r\n", b.back(o, "pending"))}
+		}
+		o := one(t, b, Job{Kind: Flow, Trace: true}, want, "", "RCVD", told)
+		if w := o.Waits[0]; o.Admissions[0].Again != again || w.Paid || w.Stayed != 2*time.Second {
+			t.Errorf("%s: %+v, %+v", name, o.Admissions, w)
+		}
+	}
+	f("accepted", load.Completed, "", "ACCP")
+	f("in-doubt", load.InDoubt, "confirmed again", "PDNG")
+}
+
+func TestPaymentsHaveBookByOnlyIfTheJobAsksForIt(t *testing.T) {
+	for _, within := range []time.Duration{0, time.Hour} {
+		b := newBank(t)
+		o := visits(t, b, 1, Job{Kind: Flow, BookWithin: within})
+		_, got, _ := strings.Cut(b.creates[0], `"bookBy":"`)
+		got, _, _ = strings.Cut(got, `"`)
+		want := ""
+		if within > 0 {
+			want = o.Start.Add(within).UTC().Format(time.RFC3339)
+		}
+		if got != want {
+			t.Errorf("within %v: bookBy %q, want %q", within, got, want)
+		}
 	}
 }
 

@@ -67,7 +67,11 @@ func (c *client) create(n int64, s step) (Order, load.Verdict) {
 	if c.job.Lifetime > 0 {
 		expires = c.Start.Add(c.v.Intended + c.job.Lifetime).Truncate(time.Millisecond)
 	}
-	build := func(b []byte) []byte { return c.maker.create(b, n, expires) }
+	var bookBy time.Time
+	if c.job.BookWithin > 0 {
+		bookBy = c.Start.Add(c.v.Intended + c.job.BookWithin)
+	}
+	build := func(b []byte) []byte { return c.maker.create(b, n, expires, bookBy) }
 	read := func(r *load.Response, into *answer) {
 		if r.Status == 201 {
 			into.order.ID, into.order.Link, into.ok = created(r.Body)

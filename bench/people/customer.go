@@ -84,7 +84,9 @@ func (c *customer) browse(p sheet, bad *load.Verdict) load.Verdict {
 		if p.kind != tells && c.entered == 0 {
 			c.entered = max(c.v.Now(), 1)
 		}
-		c.bounced = c.bounced || c.sending >= 0 && (p.kind != tells || p.follows == "" && p.known != settled || p.turnedAway())
+		if c.sending >= 0 && p.bounces() {
+			c.bounced = true
+		}
 		switch p.kind {
 		case signIn:
 			p, bad = c.signIn(&p)
@@ -509,6 +511,9 @@ func (c *customer) judge(p *sheet) *load.Verdict {
 	switch p.known {
 	case settled:
 		c.tell("ACSC")
+		return &load.Verdict{}
+	case accepted:
+		c.tell("ACCP")
 		return &load.Verdict{}
 	case rejected:
 		c.tell("RJCT")

@@ -17,7 +17,7 @@
 // send forms with their fields, keep cookies, and follow redirects and pages that reload themselves. If no answer comes
 // within the customer's patience, the customer closes the connection and sends the request again, while the bank
 // continues with the first one. This is how retry storms arise. At the end, what the customer knows about the payment
-// is recorded: charged, not charged, or unknown. The audit checks that the bank agrees.
+// is recorded: charged, not charged, accepted, or unknown. The audit checks that the bank agrees.
 //
 // Some parts are useful on their own: a Maker writes requests, a Browser goes through the pages over one connection,
 // and a Checkout is how far a customer has got. Consents makes mandates, with Phones for the customers' codes and Webhooks for the

@@ -139,6 +139,8 @@ type Job struct {
 	Notify string `json:"notify,omitempty"`
 	// Lifetime is after how long the job's payments expire; 0: the bank's default.
 	Lifetime time.Duration `json:"lifetime,omitempty"`
+	// BookWithin is the time from a payment's creation to its bookBy; 0: it has none.
+	BookWithin time.Duration `json:"bookWithin,omitempty"`
 	// Gateway is for customers whom the bank asks for a code by message.
 	Gateway Gateway `json:"gateway,omitzero"`
 

@@ -35,6 +35,7 @@ const (
 	expired                // not charged, final
 	uncharged              // this try was not charged; the customer can try again
 	unknown                // a confirmation was sent, and its outcome is not known yet
+	accepted               // confirmed, and the bank will book it later; only the page's name says so
 )
 
 // sheet is the part of a page that a customer needs.
@@ -77,6 +78,9 @@ func readSheet(at string, r *load.Response, shop string) sheet {
 	p.refresh(string(r.Header("Refresh")))
 	name, _, _ := bytes.Cut(r.Header("Netbank-Page"), []byte(";"))
 	p.held = string(name) == "provider-busy" || string(name) == "provider-down"
+	if string(name) == "accepted" {
+		p.known = accepted
+	}
 	if p.known == unsaid && p.step == "result" && p.follows != "" { // the page of the queue has no link to the shop
 		p.known = unknown
 	}
@@ -158,6 +162,13 @@ func (p *sheet) waits() bool {
 
 // turnedAway reports whether the page says that the bank is too busy.
 func (p *sheet) turnedAway() bool { return !p.held && (p.status == 503 || p.status == 429) }
+
+// bounces reports whether a page that follows a confirmation refuses the payment, or asks for it again.
+func (p *sheet) bounces() bool {
+	taken := p.known == settled || p.known == accepted
+	endsUnpaid := p.follows == "" && !taken
+	return p.kind != tells || endsUnpaid || p.turnedAway()
+}
 
 // text unescapes the value of an attribute.
 func text(b []byte) string {

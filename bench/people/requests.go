@@ -78,14 +78,17 @@ func (m *Maker) Status(b []byte, id string, n int64) []byte {
 }
 
 // Create creates payment n.
-func (m *Maker) Create(b []byte, n int64) []byte { return m.create(b, n, m.Expires) }
+func (m *Maker) Create(b []byte, n int64) []byte { return m.create(b, n, m.Expires, time.Time{}) }
 
-// create is Create with the time at which the payment expires, unless that is zero.
-func (m *Maker) create(b []byte, n int64, expires time.Time) []byte {
+// create is Create with the payment's expiresAt and bookBy. A time that is zero is left out.
+func (m *Maker) create(b []byte, n int64, expires, bookBy time.Time) []byte {
 	var room [320]byte
 	body := m.appendOrder(room[:0], n, 100+int64(load.Mix(m.Seed, uint64(n))%50_000))
 	if !expires.IsZero() {
 		body = append(expires.UTC().AppendFormat(append(body, `,"expiresAt":"`...), time.RFC3339Nano), '"')
+	}
+	if !bookBy.IsZero() {
+		body = append(bookBy.UTC().AppendFormat(append(body, `,"bookBy":"`...), time.RFC3339), '"')
 	}
 	body = append(append(body, `,"creditorAccount":{"other":{"identification":"`...), cmp.Or(m.terms.Payee, "6228480000000000017")...)
 	body = append(append(body, `"}},"creditorName":"`...), cmp.Or(m.terms.PayeeName, "Demo Shop")...)
