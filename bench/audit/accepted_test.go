@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -74,4 +75,15 @@ func TestAcceptedEndsOnce_PlantedBreachesAreFound(t *testing.T) {
 	f("s", "a client was told RCVD after ACCP", func(a *account) {
 		a.told = append(a.told, Told{"s", ByWebhook, "RCVD", 3}, Told{"s", ByWebhook, "ACCP", 2})
 	})
+}
+
+// The bank has no client, so that a request for the list of payments would panic.
+func TestAwaitDoesNotListThePaymentsOfABacklog(t *testing.T) {
+	var s Standing
+	if err := json.Unmarshal([]byte(`{"backlog":{"length":9000}}`), &s); err != nil {
+		t.Fatal(err)
+	}
+	if left := new(Bank).remaining(t.Context(), s, false); left != "accepted 9000" {
+		t.Errorf("left: %q", left)
+	}
 }

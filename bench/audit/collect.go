@@ -84,6 +84,9 @@ type Standing struct {
 	LeftInDoubt   int `json:"leftInDoubt"` // those of InDoubt that a restore has left; no wait ends them
 	Outbox        int `json:"outbox"`
 	Disagreements int `json:"disagreements"`
+	Backlog       struct {
+		Length int `json:"length"`
+	} `json:"backlog"`
 }
 
 // Standing requests the status from the operator's port.
@@ -114,7 +117,7 @@ func (b *Bank) unresolved(ctx context.Context) (int, error) {
 }
 
 // Settled calls f for each settled payment, with the time of its outcome by the journal's clock.
-func (b *Bank) Settled(ctx context.Context, f func(at time.Time, byMandate bool)) error {
+func (b *Bank) Settled(ctx context.Context, f func(payment string, at time.Time, byMandate bool)) error {
 	body, err := b.get(ctx, b.operator+"/api/v1/payments", b.token)
 	if err != nil {
 		return err
@@ -122,7 +125,7 @@ func (b *Bank) Settled(ctx context.Context, f func(at time.Time, byMandate bool)
 	defer body.Close()
 	return lines(body, func(p *payment) {
 		if p.State == "settled" {
-			f(time.UnixMilli(p.Changed), p.Mandate != "")
+			f(p.ID, time.UnixMilli(p.Changed), p.Mandate != "")
 		}
 	})
 }
@@ -156,6 +159,9 @@ func (b *Bank) remaining(ctx context.Context, s Standing, webhooks bool) string 
 	undelivered := webhooks && s.Outbox > 0
 	if s.InDoubt > s.LeftInDoubt || undelivered {
 		return fmt.Sprintf("in doubt %d, notifications %d", s.InDoubt, s.Outbox)
+	}
+	if s.Backlog.Length > 0 {
+		return fmt.Sprintf("accepted %d", s.Backlog.Length)
 	}
 	if n, err := b.unresolved(ctx); err != nil || n > 0 {
 		return fmt.Sprintf("accepted, under way or in doubt %d (%v)", n, err)
