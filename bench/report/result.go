@@ -221,6 +221,7 @@ type Phase struct {
 	Rush     *Rush     `json:"rush,omitempty"`     // in overload and peers-overload
 
 	Expansion *Expansion `json:"expansion,omitempty"`
+	BookLater *BookLater `json:"bookLater,omitempty"`
 
 	Latency *Quantiles `json:"latency"`
 	Service *Quantiles `json:"service,omitempty"` // open loops: from the sending, which hides earlier waits

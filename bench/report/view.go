@@ -60,7 +60,8 @@ func (r *Result) view() *view {
 		Verdict: r.verdict(),
 	}
 	for _, s := range []section{
-		r.askedSection(), r.headlineSection(), r.expansionSection(), r.rushSection(), r.disturbancesSection(), r.scalingsSection(), r.daySection(),
+		r.askedSection(), r.headlineSection(), r.expansionSection(), r.bookLaterSection(), r.rushSection(), r.disturbancesSection(),
+		r.scalingsSection(), r.daySection(),
 		r.goodputSection(), r.outcomesSection(), r.auditSection(), r.ratesSection(), r.latencySection(), r.stepsSection(),
 		r.timelineSection(), r.samplesSection(), r.processorSection(), r.machineSection(), r.leftOutSection(), r.notesSection(), r.repeatSection(), r.profileSection(), r.wordsSection(),
 	} {

@@ -78,7 +78,7 @@ func (r *Result) Write(dir string) error {
 // pictures returns all plots for which the run has data.
 func (r *Result) pictures() []*picture {
 	all := []*picture{r.dayPicture(), r.expansionPicture(), r.goodputPicture(), r.outcomesPicture(), r.ratesPicture(), r.latencyPicture(), r.samplesPicture()}
-	all = append(all, r.timelinePictures()...)
+	all = slices.Concat(all, r.bookLaterPictures(), r.timelinePictures())
 	return slices.DeleteFunc(all, func(p *picture) bool { return p == nil })
 }
 

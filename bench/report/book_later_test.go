@@ -1,0 +1,24 @@
+package report
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestBookLater_OnlyPhasesWithCountsAreDrawn(t *testing.T) {
+	counts := &BookLater{Came: []int64{5, 9}, Confirmed: []int64{1, 8}, Paid: []int64{0, 7}, PaidWithout: []int64{0, 3}}
+	r := &Result{Phases: []Phase{{Name: "sale", BookLater: counts}, {Name: "idle"}}}
+	dir := t.TempDir()
+	if err := r.Write(dir); err != nil {
+		t.Fatal(err)
+	}
+	if plot, err := os.ReadFile(filepath.Join(dir, "sale.svg")); !strings.Contains(string(plot), "confirmed") {
+		t.Errorf("the plot does not name the confirmations: %v", err)
+	}
+	const want = "9 customers came, 8 confirmed and 7 paid. Without bookBy, 3 paid."
+	if pictures := r.bookLaterPictures(); len(pictures) != 1 || pictures[0].Alt != want {
+		t.Errorf("plots %+v, want one that says %q", pictures, want)
+	}
+}
