@@ -87,6 +87,24 @@ type coreChange struct {
 	at      time.Duration // since the load started
 	speed   float64
 	latency time.Duration
+	outage  string // instead of latency: coreRefuses or coreSilent
+}
+
+// Outages of the simulated core, by the names of their faults.
+const (
+	coreRefuses = "refuseConnections"
+	coreSilent  = "freeze"
+)
+
+func (t *Target) changeCore(ctx context.Context, c coreChange) error {
+	if c.outage == "" {
+		return t.coreWeather(ctx, c.speed, c.latency)
+	}
+	_, err := fetch(ctx, http.MethodPut, t.Demo.Core.Admin+"/faults", fmt.Appendf(nil, `{"capacity":%g,%q:true}`, c.speed, c.outage))
+	if err == nil && c.outage == coreRefuses { // the fault spares open connections
+		_, err = fetch(ctx, http.MethodDelete, t.Demo.Core.Admin+"/connections", nil)
+	}
+	return err
 }
 
 // changing changes the core during the next load. The returned function must be called when the load has ended. It
@@ -102,7 +120,7 @@ func (b *bench) changing(ctx context.Context, all []coreChange) (end func() erro
 			for _, c := range all {
 				err := pause(ctx, time.Until(began.Add(c.at)))
 				if err == nil {
-					err = b.target.coreWeather(ctx, c.speed, c.latency)
+					err = b.target.changeCore(ctx, c)
 				}
 				if ctx.Err() != nil {
 					break

@@ -81,13 +81,11 @@ func (b *bench) take(p report.Phase, r *load.Result, before usage) *report.Phase
 	p.Count(r)
 	p.Processes = map[string]report.Used{}
 	now := b.used()
-	others := now.busy - before.busy
 	for name, process := range now.processes {
 		used := process.CPU - before.processes[name].CPU
-		others -= used
 		p.Processes[name] = report.Used{CPUSeconds: used.Seconds(), ResidentMB: process.ResidentMB}
 	}
-	p.OthersShare = max(0, others.Seconds()/(now.at.Sub(before.at).Seconds()*float64(runtime.NumCPU())))
+	p.OthersShare = now.othersShare(before)
 	p.Webhooks = b.webhooksBetween(before, now)
 	if void := r.Void(); void != nil {
 		b.void("%s: %v", p.Name, void)
@@ -128,6 +126,15 @@ type usage struct {
 	busy      time.Duration // of all processors, for all processes
 	processes map[string]machine.Process
 	webhooks  int64 // received so far
+}
+
+// othersShare returns the share of all processors that other processes than u's have used since before.
+func (u usage) othersShare(before usage) float64 {
+	others := u.busy - before.busy
+	for name, process := range u.processes {
+		others -= process.CPU - before.processes[name].CPU
+	}
+	return max(0, others.Seconds()/(u.at.Sub(before.at).Seconds()*float64(runtime.NumCPU())))
 }
 
 func (b *bench) used() usage {

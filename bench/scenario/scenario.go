@@ -33,8 +33,8 @@ type Scenario struct {
 func Scenarios() []*Scenario {
 	return []*Scenario{
 		singleScenario(), throughputConfirm(), oneTouch(), throughputExpress(), wholeDay(), statusFlood(), signInStorm(), busyMachine(), overload(),
-		coreWeather(), singlesDay2010(), waitingRoom(), fairLine(), identityProvider(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(),
-		campaign(), generatorScenario(),
+		coreWeather(), singlesDay2010(), waitingRoom(), fairLine(), bookLater(), identityProvider(), soak(), replicated(), pageViews(), failover(), rolling(),
+		scaleOut(), campaign(), generatorScenario(),
 	}
 }
 
@@ -97,12 +97,16 @@ type Bank struct {
 	// Target.SetProviderCapacity and Target.Bottleneck. ProviderStated says whether an operator states it in the policy.
 	ProviderCapacity int
 	ProviderStated   bool
+	// BookLater gives a bank with a line an archive, and this --book-later; 0: neither.
+	BookLater time.Duration
+	// Beside leaves the banks of earlier calls running.
+	Beside bool
 }
 
 // Rig starts banks. Each is new and has no data except its customers.
 type Rig interface {
 	// Raise starts a bank, its core and a hello world server in separate processes, and stops those of the previous
-	// call.
+	// calls unless b.Beside is set.
 	Raise(ctx context.Context, b Bank) (*Target, error)
 	// BareRaft stops the current bank and commits entries of the given size to a group of three bare Raft nodes,
 	// inFlight at a time. It returns the rate per second.

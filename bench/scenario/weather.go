@@ -126,7 +126,7 @@ func (b *bench) weatherArm(ctx context.Context, arm string) ([]float64, error) {
 	}
 	var changes []coreChange
 	for _, c := range timeline() {
-		changes = append(changes, coreChange{warm + after(c.at), c.capacity, c.latency})
+		changes = append(changes, coreChange{at: warm + after(c.at), speed: c.capacity, latency: c.latency})
 	}
 	changed := b.changing(ctx, changes)
 	_, err = b.together(ctx, []report.Phase{phase}, []people.Job{{

@@ -128,6 +128,27 @@ func TestFairLineMeasuresEachSaleAtItsOwnBank(t *testing.T) {
 	}
 }
 
+// Seven banks run at once and are audited. Whether a target is met is not looked at.
+func TestBookLaterAcceptsOnlyThePaymentsWithBookBy(t *testing.T) {
+	onlyInLongRuns(t)
+	r := measured(t, "book-later", "--short")
+	if len(r.Headlines) != 13 || len(r.Audits) != 7 {
+		t.Errorf("headlines %+v, audits %+v", r.Headlines, r.Audits)
+	}
+	for _, a := range r.Audits {
+		p := r.Phase(a.Of)
+		with := strings.HasSuffix(a.Of, "-with-bookBy")
+		if (len(a.Report.Accepted) > 0) != with || (p.BookLater != nil) != with || a.Report.Settled == 0 {
+			t.Errorf("%s: audit %+v, drawn %+v", a.Of, a.Report, p.BookLater)
+		}
+	}
+	for _, name := range []string{"idle", "sale-without"} {
+		if got, want := r.Phase(name).Offered, r.Phase("sale-with-bookBy").Offered; got != want {
+			t.Errorf("%s has %d customers, want the sale's %d", name, got, want)
+		}
+	}
+}
+
 // A notice is granted, its workers are taken back, and both banks are audited. How soon anything happens is not looked at.
 func TestCampaignMeasuresAnAnnouncedSaleAndAnUnannouncedOne(t *testing.T) {
 	onlyInLongRuns(t)

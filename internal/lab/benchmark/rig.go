@@ -118,9 +118,11 @@ func (r *rig) Alive() error {
 	return errors.Join(errs...)
 }
 
-// Raise starts core, bank and comparison server and imports the demo data. They replace those that ran before.
+// Raise starts core, bank and comparison server and imports the demo data. They replace those that ran before, unless b.Beside is set.
 func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, err error) {
-	r.lower()
+	if !b.Beside {
+		r.lower()
+	}
 	r.hashKinds = append(r.hashKinds, b.PasswordHash)
 	dir := filepath.Join(r.dir, fmt.Sprintf("bank-%d", len(r.hashKinds)))
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -198,7 +200,7 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 		Balancer: cmp.Or(b.Balancer, "own"), WorkersFirst: b.WorkersFirst, WorkerSignIns: b.WorkerSignIns, TOTPMax: lab.TOTPMaxForLoads, Tiers: b.Tiers,
 		ScaleAuto: b.ScaleAuto, CampaignLead: b.CampaignLead, NoCache: b.NoCache, RecommendedWebhooks: b.RecommendedWebhooks,
 		Core: "simulated", CoreSeatsAuto: b.CoreSeats == 0, CustomerTLS: b.CustomerTLS, FairLine: !b.SingleLine,
-		Hospital: b.OtherPartner, IdlePartners: b.IdlePartners, SignIn: lab.SignInPassword,
+		Hospital: b.OtherPartner, IdlePartners: b.IdlePartners, SignIn: lab.SignInPassword, BookLater: b.BookLater,
 	}
 	if lab.MeasuresInitSettings() {
 		d.UseInitSettings()
