@@ -48,6 +48,7 @@ type laterArm struct {
 	*bench
 	name     string
 	within   time.Duration // until the seller's bookBy; 0: it has none
+	delay    time.Duration // of its load
 	phases   []report.Phase
 	groups   []people.Job // the first is the seller's customers
 	changes  []coreChange
@@ -97,6 +98,7 @@ func (b *bench) bookLater(ctx context.Context) (err error) {
 	idle.addCustomers("The sale's customers over four times as long, at a core that answers at once", 1/idleSpare, saleLoad*b.measure())
 	sale.with.addSale()
 	sale.without.addSale()
+	sale.without.delay = 5 * b.measure() / 4 // two sales at once could fill two processors
 	refusing.addOutage("refuses connections", coreRefuses)
 	silent.addOutage("is silent", coreSilent)
 	if err := b.runArms(ctx, arms); err != nil {
@@ -108,7 +110,8 @@ func (b *bench) bookLater(ctx context.Context) (err error) {
 	b.note("It is an assumption that half of the customers leave a line within %v. Their times are lognormal, so the others leave later.", b.paced(time.Minute))
 	b.note("Customers leave at the page that says \"Confirmed, not paid yet\". The phases count them as completed, but the answer counts a payment " +
 		"only if it has settled when the backlog is empty. Nobody comes back to try again.")
-	b.note("Each bank has one node, an archive, book-later: %v, and a simulated core whose peak of %.0f payments a second is stated.", bookWithin, b.top.DebitsPerSecond)
+	b.note("Each bank has one node, an archive, book-later: %gh, and a simulated core whose peak of %.0f payments a second is stated. "+
+		"The idle bank's core answers at once.", bookWithin.Hours(), b.top.DebitsPerSecond)
 	b.leftOut("Several nodes.", "Declined payments.", "Customers who cancel, or who refuse a later booking.", "Network delays and losses.")
 	return nil
 }
@@ -212,13 +215,16 @@ func (b *bench) runArms(ctx context.Context, arms []*laterArm) error {
 	}
 	b.tell(report.Headline{
 		Name: "processors busy", Value: min(busy, 100), Unit: "% of the machine",
-		Text: fmt.Sprintf("During the sale, by all processes. The %d banks run at the same time, each with its own core, and share one generator.", len(arms)),
+		Text: fmt.Sprintf("During the sale with bookBy, by all processes. The %d banks run at the same time, each with its own core, and share one generator.", len(arms)),
 	})
 	return nil
 }
 
 // run sends all groups, waits until the backlog is empty, and audits the bank.
 func (a *laterArm) run(ctx context.Context) (err error) {
+	if err := pause(ctx, a.delay); err != nil {
+		return err
+	}
 	changed := a.changing(ctx, a.changes)
 	a.outcomes, err = a.together(ctx, a.phases, a.groups)
 	if err := errors.Join(err, changed()); err != nil {
