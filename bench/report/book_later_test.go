@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"netbank/bench/audit"
 )
 
 func TestBookLater_OnlyPhasesWithCountsAreDrawn(t *testing.T) {
@@ -20,5 +22,14 @@ func TestBookLater_OnlyPhasesWithCountsAreDrawn(t *testing.T) {
 	const want = "9 customers came, 8 confirmed and 7 paid. Without bookBy, 3 paid."
 	if pictures := r.bookLaterPictures(); len(pictures) != 1 || pictures[0].Alt != want {
 		t.Errorf("plots %+v, want one that says %q", pictures, want)
+	}
+}
+
+func TestBookLater_ItsRuleIsListedOnlyIfPaymentsWereAccepted(t *testing.T) {
+	for _, accepted := range []map[string]int{nil, {"ACSC": 1}} {
+		r := &Result{Audit: &audit.Report{Accepted: accepted}}
+		if listed := strings.Contains(r.Markdown(), "Every accepted payment"); listed != (accepted != nil) {
+			t.Errorf("accepted %v, and listed: %v", accepted, listed)
+		}
 	}
 }

@@ -34,6 +34,9 @@ func (r *Result) promises() []promise {
 	if slices.ContainsFunc(r.audited(), func(a Audited) bool { return a.Report.Mandates > 0 }) {
 		all = append(all, promise{audit.Unconsented, "Every debit under a mandate was granted while the mandate was in force, and within its limits."})
 	}
+	if slices.ContainsFunc(r.audited(), func(a Audited) bool { return len(a.Report.Accepted) > 0 }) {
+		all = append(all, promise{audit.Unkept, "Every accepted payment was granted by its bookBy and booked once, or its partner learnt that it is unpaid."})
+	}
 	for _, a := range r.audited() {
 		for _, rule := range slices.Sorted(maps.Keys(a.Report.FindingsByRule)) {
 			if !slices.ContainsFunc(all, func(p promise) bool { return p.rule == rule }) {
