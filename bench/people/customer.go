@@ -32,6 +32,9 @@ const ReasonRejected = "rejected"
 // ReasonLine is the reason of a customer who gave up waiting in the line. The customer knows that nothing was paid.
 const ReasonLine = "the line took too long"
 
+// ReasonUnknown is the reason of a customer who stopped watching a payment whose outcome was not known.
+const ReasonUnknown = "not known yet"
+
 // customer is one visit of a person, from arriving to leaving.
 type customer struct {
 	*Prepared
@@ -537,7 +540,7 @@ func (c *customer) judge(p *sheet) *load.Verdict {
 		if leads := p.follows != "" || p.again != "" && int(c.tried[toSend]) < c.job.Habits.tries(); leads && !c.watched(p.wait) {
 			return nil
 		}
-		return &load.Verdict{Outcome: load.InDoubt, Reason: "not known yet"}
+		return &load.Verdict{Outcome: load.InDoubt, Reason: ReasonUnknown}
 	}
 	return verdict(failed("a page that says nothing of the payment: /" + p.step))
 }

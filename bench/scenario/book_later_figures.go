@@ -69,10 +69,7 @@ func (b *bench) judgeSale(c laterCase, idle *laterArm) {
 
 func (b *bench) judgeOutage(c laterCase) {
 	b.judge(c, "paid", "% of all who came", atLeast(98), paidOf(sellerGroup))
-	b.judge(c, "had to act again", "customers", atMost(0), func(a *laterArm) (float64, string) {
-		letIn, again := countTurns(0, a.outcomes[sellerGroup])
-		return float64(again), fmt.Sprintf("%d of the %d who were let in", again, letIn)
-	})
+	b.judge(c, "had to act again", "customers", atMost(0), (*laterArm).actedAgain)
 	b.draw(c)
 }
 
@@ -107,6 +104,20 @@ func spread[T people.Wait | people.Confirmation](all []T, quantile float64, of f
 // stay includes the customers who left the line.
 func (a *laterArm) stay() (float64, string) {
 	return spread(a.outcomes[sellerGroup].Waits, .95, func(w people.Wait) time.Duration { return w.Stayed })
+}
+
+// actedAgain leaves out those who stopped watching a payment in doubt: the bank ends it without them.
+func (a *laterArm) actedAgain() (float64, string) {
+	visits := a.outcomes[sellerGroup].Admissions
+	var again, unknown int
+	for _, visit := range visits {
+		if visit.Again == people.ReasonUnknown {
+			unknown++
+		} else if visit.Again != "" {
+			again++
+		}
+	}
+	return float64(again), fmt.Sprintf("%d of the %d who were let in did, and %d others left without knowing the outcome", again, len(visits), unknown)
 }
 
 // coreUse counts all groups' payments from the seller's first confirmation until both the backlog and the line are empty.

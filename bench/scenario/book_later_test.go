@@ -55,6 +55,14 @@ func TestBookLater_UseOfTheCoreCountsUntilBacklogAndLineAreEmpty(t *testing.T) {
 	}
 }
 
+func TestBookLater_WhoLeavesAPaymentInDoubtIsCountedApart(t *testing.T) {
+	a := fourCustomers()
+	a.outcomes[sellerGroup].Admissions = []people.Admission{{}, {Again: people.ReasonUnknown}, {Again: "refused"}, {Again: people.ReasonRejected}}
+	if again, text := a.actedAgain(); again != 2 || !strings.Contains(text, "1 others left") {
+		t.Errorf("%v acted again: %s", again, text)
+	}
+}
+
 func TestBookLater_OnlyTheArmWithBookByIsJudged(t *testing.T) {
 	f := func(g goal, want string) {
 		t.Helper()
