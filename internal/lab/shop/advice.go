@@ -51,6 +51,7 @@ type adviceView struct {
 	Title  string // empty: there is nothing to say
 	Texts  []string
 	Closed bool // no way of paying is offered
+	Later  bool // only net-banking is offered, whose payments the bank can book later
 	Prefer bool // paying with one click comes first
 }
 
@@ -59,6 +60,8 @@ func viewAdvice(lang language, c flow.Capacity, linked bool) adviceView {
 	say := func(name string, args ...string) { v.Texts = append(v.Texts, lang.say(name, args...)) }
 	sayWait := func() {
 		switch seconds := c.WaitSeconds.Redirect; {
+		case booksInTime(c): // the wait is that of customers without bookBy
+			say("advice-later")
 		case seconds == nil || *seconds < 5:
 			say("advice-wait")
 		case *seconds <= 90:
@@ -72,6 +75,10 @@ func viewAdvice(lang language, c flow.Capacity, linked bool) adviceView {
 		v.Title, v.Tone, v.Closed = lang.say("advice-closed"), bad, true
 		say("advice-closed-text", showTime(o.End, c.AsOf))
 		return v
+	case c.Advice == flow.AdviceFull && c.AdviceUntil.IsZero() && booksInTime(c):
+		v.Title = lang.say("advice-busy")
+		v.Later = true
+		say("advice-later")
 	case c.Advice == flow.AdviceFull:
 		if v.Title, v.Tone, v.Closed = lang.say("advice-full"), bad, true; c.AdviceUntil.IsZero() {
 			say("advice-full-text")
@@ -95,6 +102,13 @@ func viewAdvice(lang language, c flow.Capacity, linked bool) adviceView {
 		}
 	}
 	return v
+}
+
+// booksInTime reports whether the shop's customers may pass the line, by the rule in docs/partner-guide.md.
+func booksInTime(c flow.Capacity) bool {
+	forecast := time.Duration(c.BookLater.ForecastSeconds) * time.Second
+	allowed := min(bookWithin, time.Duration(c.BookLater.MaxSeconds)*time.Second)
+	return c.BookLater.Accepts && forecast*3/2+5*time.Minute <= allowed
 }
 
 // showTime writes a time of the shop's zone, with its date unless that is today's.

@@ -37,6 +37,22 @@ func TestTheFrontPageFollowsTheBanksAdvice(t *testing.T) {
 	f(guest, flow.Capacity{Advice: flow.AdviceOpen, Outage: outage(time.Hour)}, 0, "from 10:00 to 11:00", offered)
 	f(guest, flow.Capacity{Advice: flow.AdviceOpen, Outage: outage(25 * time.Hour)}, 0, `!id="advice"`)
 
+	const later = "can still confirm"
+	accepts := flow.BookLater{MaxSeconds: 14400, Accepts: true, ForecastSeconds: 600}
+	f(guest, flow.Capacity{Advice: flow.AdviceOpen, BookLater: accepts}, 0, `!id="advice"`)
+	f(guest, flow.Capacity{Advice: flow.AdviceBusy, BookLater: accepts}, 42, later, "!45 seconds")
+	f(guest, flow.Capacity{Advice: flow.AdviceFull, BookLater: accepts}, 0, later, offered)
+	f(customer, flow.Capacity{Advice: flow.AdviceFull, BookLater: accepts}, 0, later, "disabled>Pay with one click", "!disabled>Pay by net-banking")
+	f(guest, flow.Capacity{Advice: flow.AdviceFull, BookLater: accepts, AdviceUntil: now.Add(time.Hour)}, 0, "!"+later, closed)
+	f(guest, flow.Capacity{Advice: flow.AdviceFull, BookLater: accepts, Outage: outage(-time.Minute)}, 0, "!"+later, closed)
+	for _, tooLate := range []flow.BookLater{
+		{MaxSeconds: 14400},
+		{MaxSeconds: 14400, Accepts: true, ForecastSeconds: 5000},
+		{MaxSeconds: 900, Accepts: true, ForecastSeconds: 600},
+	} {
+		f(guest, flow.Capacity{Advice: flow.AdviceFull, BookLater: tooLate}, 0, "!"+later, closed)
+	}
+
 	guest.bank.feedErr = errBusy
 	f(guest, flow.Capacity{Advice: flow.AdviceFull}, 0, `!id="advice"`, offered)
 	reads := guest.bank.feedReads

@@ -24,6 +24,7 @@ type fakeBank struct {
 	failures []error                 // of the next calls, one each; nil lets a call pass
 	payments map[string]*flow.Status // by id, which is made from the key
 	sent     []string                // the keys of all calls that create a payment
+	orders   []flow.Order            // the bodies of all creates
 	mandates []flow.Mandate
 	keys     []ed25519.PublicKey
 
@@ -57,7 +58,8 @@ func (b *fakeBank) create(key string, state flow.Status) (flow.Express, error) {
 	return flow.Express{PaymentID: id, Status: *b.payments[id]}, nil
 }
 
-func (b *fakeBank) Create(_ *flow.Order, key string) (flow.Created, error) {
+func (b *fakeBank) Create(o *flow.Order, key string) (flow.Created, error) {
+	b.orders = append(b.orders, *o)
 	x, err := b.create(key, cmp.Or(b.outcome, flow.Status{Status: received, Version: 1}))
 	created := flow.Created{PaymentID: x.PaymentID, Status: x.Status}
 	if x.Version > 0 {
@@ -71,6 +73,18 @@ func (b *fakeBank) Status(id string) (flow.Status, error) {
 		return flow.Status{}, err
 	}
 	return *b.payments[id], nil
+}
+
+// Cancel is uncertain after errLost.
+func (b *fakeBank) Cancel(id string) (bool, error) {
+	switch err := b.fail(); {
+	case err == errLost:
+		return false, nil
+	case err != nil:
+		return false, err
+	}
+	*b.payments[id] = flow.Status{Status: cancelled, Reason: "cancelled-by-partner", Version: b.payments[id].Version + 1}
+	return true, nil
 }
 
 func (b *fakeBank) Debit(_ string, _ *flow.Debit, key string) (flow.Express, error) {

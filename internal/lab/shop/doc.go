@@ -5,6 +5,8 @@
 //
 //   - Every form has a token, from which the idempotency key is derived, so a double click or a reload pays once.
 //   - A call without an answer is repeated with its key. Until the outcome is known, no other way to pay is offered.
+//   - It lets the bank book later, and ships only once the money has moved. It cancels a confirmed payment before it offers
+//     another way to pay.
 //   - It believes only answers over mutual TLS and signed webhooks, in the order of their versions, and never the
 //     address at which a visitor comes back.
 //

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"time"
 
 	"netbank/bench/flow"
 )
@@ -16,6 +17,10 @@ type item struct {
 // The prices let a visitor run into both limits of a link: the coat costs more than one debit may, and a third lamp more
 // than a day allows.
 var catalogue = []item{{"lamp", 128_00}, {"tea", 66_50}, {"coat", 899_00}}
+
+// bookWithin is how long the shop keeps an item for a payment that is confirmed, but not paid. It is longer than repeatFor, because
+// a repeat has the first call's body.
+const bookWithin = 2 * time.Hour
 
 // order is the purchase of one item. Its number is its payment's key.
 type order struct {
@@ -71,6 +76,27 @@ func (s *Shop) pay(q *request, o *order) {
 	}
 }
 
+// cancel withdraws a payment that waits at the bank. The order's page offers another way to pay once the bank says CANC.
+func (s *Shop) cancel(q *request) {
+	o := s.findOrder(q, q.PathValue("number"))
+	if o == nil {
+		return
+	}
+	if o.state.Status != accepted {
+		q.redirect(o.path())
+		return
+	}
+	certain, err := s.bank.Cancel(o.id)
+	if err != nil {
+		s.logger.Warn("shop: the bank has not cancelled a payment", "key", o.key, "error", err)
+	}
+	if certain {
+		q.redirect(o.path())
+		return
+	}
+	s.showNotice(q, http.StatusConflict, "cancel-failed")
+}
+
 // findOrder returns an order of this browser. Otherwise it answers the request and returns nil.
 func (s *Shop) findOrder(q *request, number string) *order {
 	o := q.visitor.order(number)
@@ -86,6 +112,7 @@ var errNoLink = errors.New("shop: the bank has given no link yet")
 func (s *Shop) redirectRoute(o *order, description string) route {
 	body := &flow.Order{
 		EndToEndID: o.key, Amount: o.amount(), Currency: currency, CreditorAccount: account, CreditorName: Name, Remittance: description, State: o.key,
+		BookBy: o.clicked.Add(bookWithin),
 	}
 	return route{
 		send: func() (flow.Express, error) {

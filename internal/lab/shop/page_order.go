@@ -21,6 +21,7 @@ type orderPage struct {
 	Confirm    string // the bank's page, while the payment waits there
 	Waiting    bool   // the page loads again by itself
 	Retry      bool
+	Cancel     bool // the payment waits in the bank's backlog
 	Relink     bool
 	NetBanking bool // offered only if it is certain that nothing was charged
 
@@ -58,7 +59,7 @@ func (s *Shop) renderOrder(q *request, status int, o *order, alert string) {
 		Facts: []term{
 			{Name: lang.say("item"), Value: lang.say(o.item.id)}, {Name: lang.say("way"), Value: lang.say(o.way())}, {Name: lang.say("order-number"), Value: o.key},
 		},
-		Alert: alert, Waiting: state == "waiting", Retry: o.refused == refusedBusy, NetBanking: o.failed(),
+		Alert: alert, Waiting: state == "waiting" || state == "confirmed", Retry: o.refused == refusedBusy, Cancel: state == "confirmed", NetBanking: o.failed(),
 	}
 	if o.id != "" {
 		page.Facts = append(page.Facts, term{Name: lang.say("payment-number"), Value: o.id})
@@ -121,6 +122,8 @@ func (s *Shop) summary(p *payment) (string, tone) {
 		return "paid", good
 	case p.state.Status == received:
 		return "unconfirmed", info
+	case p.state.Status == accepted:
+		return "confirmed", wait
 	case p.failed() && p.state.Status == cancelled:
 		return "cancelled", info
 	case p.failed():

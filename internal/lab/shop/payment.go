@@ -12,6 +12,7 @@ import (
 // The bank's codes for the status of a payment.
 const (
 	received  = "RCVD"
+	accepted  = "ACCP"
 	settled   = "ACSC"
 	cancelled = "CANC"
 )

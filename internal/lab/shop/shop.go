@@ -26,6 +26,7 @@ const (
 type Bank interface {
 	Create(o *flow.Order, key string) (flow.Created, error)
 	Status(paymentID string) (flow.Status, error)
+	Cancel(paymentID string) (certain bool, err error)
 	CreateMandate(t *flow.Terms, key string) (flow.Mandate, error)
 	Mandate(id string) (flow.Mandate, error)
 	Activate(id, code string) (flow.Mandate, error)
@@ -71,6 +72,7 @@ func (s *Shop) Handler() http.Handler {
 	mux.Handle("POST /buy", s.form(func(q *request) { s.buy(q, false) }))
 	mux.Handle("POST /buy/one-click", s.form(func(q *request) { s.buy(q, true) }))
 	mux.Handle("POST /orders/{number}/retry", s.form(s.retry))
+	mux.Handle("POST /orders/{number}/cancel", s.form(s.cancel))
 	mux.Handle("POST /orders/{number}/refunds", s.form(s.refund))
 	mux.Handle("POST /link", s.form(s.link))
 	mux.Handle("POST /unlink", s.form(s.unlink))

@@ -58,6 +58,7 @@ var texts = map[string]struct{ english, chinese string }{
 	"advice-wait":           {"You may have to wait in line to pay by net-banking.", "使用网银支付可能需要排队。"},
 	"advice-wait-seconds":   {"To pay by net-banking, you will wait about {1} seconds in line.", "使用网银支付预计排队约 {1} 秒。"},
 	"advice-wait-minutes":   {"To pay by net-banking, you will wait about {1} minutes in line.", "使用网银支付预计排队约 {1} 分钟。"},
+	"advice-later":          {"You can still confirm by net-banking. The bank may then make the payment later.", "您仍可通过网银确认付款，银行可能稍后才完成扣款。"},
 	"advice-mandate":        {"One click is faster just now", "现在使用一键支付更快"},
 	"advice-mandate-linked": {"With one click you need not wait.", "一键支付无需排队。"},
 	"advice-mandate-link":   {"Link your account below. You sign in at the bank once, and after that you pay without waiting.", "请在下方绑定账户：只需登录银行一次，之后付款无需排队。"},
@@ -106,18 +107,20 @@ var texts = map[string]struct{ english, chinese string }{
 	"notified":        {"The bank has also told us this in a signed notification.", "银行也已通过签名通知告知本店这一结果。"},
 	"to-bank":         {"Continue at the bank", "前往银行继续"},
 	"retry":           {"Try again", "重试"},
+	"cancel":          {"Cancel, and pay in another way", "取消付款，改用其他方式"},
 	"check":           {"Check again now", "立即刷新"},
 
 	"state-paid":        {"Paid", "已付款"},
 	"state-refunded":    {"{1} refunded", "已退款 {1}"},
 	"state-unconfirmed": {"Not paid yet", "待付款"},
+	"state-confirmed":   {"Confirmed, not paid yet", "已确认，尚未付款"},
 	"state-cancelled":   {"Cancelled", "已取消"},
 	"state-failed":      {"Not paid", "付款未成功"},
 	"state-unknown":     {"Outcome not known", "结果不明"},
 	"state-waiting":     {"Waiting for the bank", "等待银行确认"},
 
 	"order-paid":             {"Thank you, your payment has arrived", "谢谢，已收到付款"},
-	"order-paid-text":        {"You can see it under My payments at your bank.", "您可以在银行的“我的付款”中查看。"},
+	"order-paid-text":        {"We ship your order. You can see the payment under My payments at your bank.", "本店即将发货。您可以在银行的“我的付款”中查看这笔付款。"},
 	"order-refunded":         {"Refunded in full", "已全额退款"},
 	"order-part-refunded":    {"Refunded in part", "已部分退款"},
 	"order-unconfirmed":      {"Not paid yet", "尚未付款"},
@@ -132,6 +135,17 @@ var texts = map[string]struct{ english, chinese string }{
 	"order-waiting-text": {
 		"We do not know the outcome yet. Do not pay again: this page keeps asking, and you are charged once at most.",
 		"目前还不知道结果，请勿重复付款。本页会自动刷新，最多只会扣款一次。",
+	},
+
+	"order-confirmed": {"Confirmed, not paid yet", "已确认，尚未付款"},
+	"order-confirmed-text": {
+		"Your bank will make this payment by itself, so you may leave. Keep enough money in your account. We ship your order once it is paid.",
+		"银行会自动完成这笔付款，您可以离开本页。请确保账户余额充足。收到款项后，本店即会发货。",
+	},
+	"cancel-failed": {"You may still be charged", "这笔付款仍可能扣款"},
+	"cancel-failed-text": {
+		"The bank has not confirmed the cancellation, and may be making the payment already. Do not pay again: look at your order in the shop first.",
+		"银行尚未确认取消，可能已在处理这笔付款。请勿重复付款，先在商店中查看您的订单。",
 	},
 
 	// The reasons of the partner API.
