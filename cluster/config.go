@@ -237,6 +237,9 @@ type Config struct {
 	// BookLater is how far away a payment's bookBy may be, up to BookLaterMax. With 0, or without Line, nothing new is accepted.
 	// The setting of the leading node counts. A backlog moves only while CheckArchive finds the archive current.
 	BookLater time.Duration
+	// Withhold, if set, keeps an accepted payment in the backlog for as long as it returns true. Only the sandbox sets it. It must
+	// not block.
+	Withhold func(*journal.Payment) bool
 	// Statistics makes the journal count payments once this node leads, and makes this node report its refusals.
 	Statistics bool
 	// SignIns returns how many passwords this node can check per second, or 0 if unknown. It must not block. nil means

@@ -253,14 +253,24 @@ func (l *leader) assignOldest(c *call) (ok bool) {
 	if c.stage.Load() != pending || !l.mayBook() {
 		return false
 	}
-	underWay := func(id journal.PaymentID) bool { return l.confirmations[id.Request()] != nil }
-	l.n.log.View(func(m *journal.Machine) { c.payment, ok = m.OldestAccepted(journal.PartnerID(c.partner), underWay) })
+	l.n.log.View(func(m *journal.Machine) {
+		skip := func(id journal.PaymentID) bool { return l.confirmations[id.Request()] != nil || l.withholds(m, id) }
+		c.payment, ok = m.OldestAccepted(journal.PartnerID(c.partner), skip)
+	})
 	if ok {
 		c.cmd.GetBook().PaymentId = c.payment[:]
 		c.size = sizeInEntry(c.cmd)
 		l.confirmations[c.payment.Request()] = c
 	}
 	return ok
+}
+
+func (l *leader) withholds(m *journal.Machine, id journal.PaymentID) bool {
+	if l.n.cfg.Withhold == nil {
+		return false
+	}
+	p, _ := m.Payment(id)
+	return l.n.cfg.Withhold(&p)
 }
 
 func (l *leader) withdrawOffers(of map[journal.PartnerID]*partnerBacklog) {

@@ -63,7 +63,7 @@ class Webhooks(http.server.BaseHTTPRequestHandler):
 
 
 def settled(what, payment):
-    """Waits for the final status, and asks for it if no webhook comes. PDNG is not a failure."""
+    """Waits for the final status, and asks for it if no webhook comes. ACCP is not paid, and PDNG is not a failure."""
     id, source = payment["paymentId"], "answer"
     while payment["transactionStatus"] not in FINAL:
         print(f"{what}: {payment['transactionStatus']}")
@@ -83,8 +83,11 @@ def customer(created):
 hook = urllib.parse.urlsplit(me["notificationURI"])
 threading.Thread(target=http.server.ThreadingHTTPServer((hook.hostname, hook.port), Webhooks).serve_forever, daemon=True).start()
 
-payment = bank("POST", "/v1/payments/domestic-transfers", {"endToEndIdentification": "order-1", "instructedAmount": amount, **PAYEE}, ADDRESSES)
-customer(payment)  # the browser's return proves nothing
+book_by = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 2 * 3600))  # for as long as the goods can be kept
+order = {"endToEndIdentification": "order-1", "instructedAmount": amount, "bookBy": book_by, **PAYEE}
+payment = bank("POST", "/v1/payments/domestic-transfers", order, ADDRESSES)
+if customer(payment).get("error") == "pending":  # the browser's return proves nothing, so ask the bank
+    payment |= bank("GET", payment["_links"]["status"]["href"])
 if settled("payment", payment):
     settled("refund", bank("POST", f"/v1/payments/{payment['paymentId']}/refunds", {"instructedAmount": amount}))
 

@@ -54,7 +54,7 @@ type Dev struct {
 	Customers     int    `help:"Number of demo customers." default:"100"`
 	PasswordHash  string `help:"standard (argon2id, 19 MiB), or cheap for measurements in which sign-ins should cost little." enum:"standard,cheap" default:"standard"`
 
-	Sandbox bool `help:"Be a sandbox for partners: CNY 5.01 to 5.05 are declined, slow, refused or in doubt, and a call confirms without a browser. Turn it off for loads with random amounts. See docs/partner-guide.md." default:"true" negatable:""`
+	Sandbox bool `help:"Be a sandbox for partners: CNY 5.01 to 5.07 are declined, slow, refused, in doubt or booked later, and a call confirms without a browser. Turn it off for loads with random amounts. See docs/partner-guide.md." default:"true" negatable:""`
 
 	SignIn           string `help:"Where the demo's customers sign in: with a password at the bank, or at a simulated identity provider. smith always has a password." enum:"password,provider" default:"password"`
 	ProviderAddr     string `help:"With --sign-in provider: loopback address of the provider." default:"127.0.0.1:8086"`

@@ -19,6 +19,7 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
+	"netbank/bench/audit"
 	"netbank/bench/demo"
 	"netbank/bench/flow"
 )
@@ -182,8 +183,51 @@ func (d developer) confirms() {
 	f(d.confirm(cancelled.Link), 200, "cancelled")
 }
 
+// triesLateAmounts pays with bookBy, and returns the final statuses, without which the audit would object.
+func (d developer) triesLateAmounts() (told []audit.Told) {
+	pay := func(amount string) (id, outcome string) {
+		d.T.Helper()
+		order := flow.Order{
+			Amount: amount, Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "Shop", EndToEndID: "x", BookBy: time.Now().Add(time.Hour),
+		}
+		created, err := d.Partner.Create(&order, d.key())
+		d.check(err)
+		return created.PaymentID, d.confirm(created.Link).Outcome
+	}
+	staysAccepted := func(amount string) string {
+		d.T.Helper()
+		id, outcome := pay(amount)
+		state, err := d.Partner.Status(id)
+		if err != nil || outcome != "accepted" || state.Status != "ACCP" {
+			d.T.Fatalf("%s: the page says %s, and the status is %s: %v", amount, outcome, state.Status, err)
+		}
+		return id
+	}
+	f := func(id, want string) {
+		d.T.Helper()
+		if got := d.ends(id); got != want {
+			d.T.Errorf("%s has ended as %s, want %s", id, got, want)
+		}
+		state, err := d.Partner.Status(id)
+		d.check(err)
+		told = append(told, audit.Told{Payment: id, Source: audit.ByAPI, Status: state.Status, Version: state.Version})
+	}
+	paid := staysAccepted("5.06")
+	declined := staysAccepted("5.07")
+	cancelled := staysAccepted("5.06")
+	younger, _ := pay("5.08")
+	f(younger, "ACSC") // it has not waited for the others, if one of them can still be cancelled
+	_, err := d.Partner.Cancel(cancelled)
+	d.check(err)
+	f(paid, "ACSC")
+	f(declined, "RJCT declined")
+	f(cancelled, "CANC cancelled-by-partner")
+	return told
+}
+
 // triesAmounts tries each amount as a payment, a debit and a refund. The doubts run out while the slow one is under way.
 func (d developer) triesAmounts() {
+	late := d.triesLateAmounts()
 	original, _ := d.pay("100.00")
 	mandate, err := d.Partner.CreateMandate(&flow.Terms{
 		CreditorAccount: "6228480000000000017", CreditorName: "Shop", ValidTo: time.Now().AddDate(1, 0, 0).Format(time.DateOnly),
@@ -218,6 +262,8 @@ func (d developer) triesAmounts() {
 	f("5.05", "in-doubt", "PDNG", "RJCT reversed")
 	f("5.04", "in-doubt settled", "PDNG", "ACSC")
 	f("5.01", "rejected", "RJCT", "RJCT declined")
+	f("5.06", "settled", "ACSC", "ACSC") // without bookBy
+	f("5.07", "rejected", "RJCT", "RJCT declined")
 
 	_, ofCreate := d.create("5.03")
 	_, ofDebit := debit("5.03")
@@ -237,7 +283,7 @@ func (d developer) triesAmounts() {
 		}
 	}
 	// The core's book must agree with all of it.
-	report, err := d.Auditor.Collect(d.T.Context(), nil, false)
+	report, err := d.Auditor.Collect(d.T.Context(), late, false)
 	if err != nil || !report.OK() {
 		d.T.Errorf("%v: %v", report, err)
 	}

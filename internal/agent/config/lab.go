@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"netbank/cluster"
+	"netbank/cluster/journal"
 	"netbank/cluster/peer"
 	"netbank/frontend/partner"
 	"netbank/internal/archive"
@@ -26,6 +27,8 @@ type Lab struct {
 	Operator   map[string]http.Handler // further pages of the operator's port
 	// Drift is cluster.Config.Drift.
 	Drift func(time.Time) time.Duration
+	// Withhold is cluster.Config.Withhold.
+	Withhold func(*journal.Payment) bool
 	// Core, if set, wraps the connection to the core.
 	Core func(cluster.Core) cluster.Core
 	// Partner, if set, changes the configuration of the partner API.

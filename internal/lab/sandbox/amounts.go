@@ -19,6 +19,8 @@ const (
 	refused         = 503
 	doubtedSettled  = 504
 	doubtedReversed = 505
+	lateSettled     = 506
+	lateDeclined    = 507
 )
 
 const (
@@ -26,6 +28,8 @@ const (
 	slowFor = 4 * time.Second
 	// doubtFor is how long inquiries find a payment still running, so that a partner who polls sees the doubt.
 	doubtFor = 4 * time.Second
+	// acceptedFor is well beyond the two seconds for which the customer's page waits for the receipt.
+	acceptedFor = 10 * time.Second
 	// transmissionLayout is the form of journal.WireIdentity.Transmission.
 	transmissionLayout = "0102150405"
 )
@@ -41,6 +45,7 @@ func fen(m journal.Money) int64 {
 // Configure makes a node treat the special amounts as documented, and lead customers back to any port of this machine.
 func Configure(lab *config.Lab) {
 	lab.Core = func(c cluster.Core) cluster.Core { return core{c} }
+	lab.Withhold = withhold
 	lab.Partner = func(c *partner.Config, node *cluster.Node) {
 		c.Bank, c.Mandates = bank{node}, bank{node}
 		for _, host := range []string{"localhost", "127.0.0.1", "[::1]"} {
@@ -49,6 +54,13 @@ func Configure(lab *config.Lab) {
 			}
 		}
 	}
+}
+
+// withhold keeps two amounts in the backlog, where they can be cancelled and stopped like any other accepted payment.
+func withhold(p *journal.Payment) bool {
+	amount := fen(p.Amount)
+	late := amount == lateSettled || amount == lateDeclined
+	return late && journal.MillisOf(time.Now().Add(-acceptedFor)) < p.Acceptance.At
 }
 
 // bank refuses one amount as an overloaded node would.
@@ -90,7 +102,7 @@ func book(ctx context.Context, d cluster.Debit, before time.Time, send func(cont
 	doubt := cluster.Answer{Word: cluster.InDoubt, ResponseCode: "96"} // system malfunction
 	amount := fen(d.Amount)
 	switch amount {
-	case declined:
+	case declined, lateDeclined:
 		return cluster.Answer{Word: cluster.Declined, ResponseCode: "51"} // not sufficient funds
 	case doubtedReversed:
 		return doubt
