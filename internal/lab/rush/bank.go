@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strconv"
 	"time"
@@ -117,6 +118,11 @@ func (b *demoBank) netbank(ctx context.Context, words ...string) (string, error)
 	return lab.Operate(ctx, b.operator.URL, b.tokenFile, words...)
 }
 
+func (b *demoBank) cutCore(ctx context.Context, cut bool) error {
+	admin := harness.Client{URL: b.demo.Core.Admin, Timeout: readTimeout}
+	return admin.Call(ctx, http.MethodPut, "/faults", map[string]bool{"refuseConnections": cut}, nil)
+}
+
 func (b *demoBank) look(ctx context.Context) (r reading, _ error) {
 	var (
 		series ops.Series
@@ -127,6 +133,10 @@ func (b *demoBank) look(ctx context.Context) (r reading, _ error) {
 		return r, err
 	}
 	if err := b.operator.Get(ctx, "/api/v1/scale", &scale); err != nil {
+		return r, err
+	}
+	standing, err := b.auditor.Standing(ctx)
+	if err != nil {
 		return r, err
 	}
 	if len(series.Samples) == 0 || series.Health == nil {
@@ -140,7 +150,7 @@ func (b *demoBank) look(ctx context.Context) (r reading, _ error) {
 	n := float64(len(recent))
 	r = reading{
 		level: series.Health.Level, verdict: series.Health.Text, line: recent[len(recent)-1].Line, refused: float64(sum.Refused) / n,
-		offered: float64(sum.Offered) / n, settled: float64(sum.Settled) / n,
+		offered: float64(sum.Offered) / n, settled: float64(sum.Settled) / n, backlog: standing.Backlog.Length,
 	}
 	if scale.Limit != nil {
 		r.bottleneck = *scale.Limit
@@ -161,7 +171,21 @@ func (b *demoBank) audit(ctx context.Context) (*audit.Report, error) {
 	waiting, cancel := context.WithTimeout(ctx, auditWait)
 	defer cancel()
 	_ = b.auditor.Await(waiting, false) // what is still unresolved is a finding
-	return b.auditor.Collect(ctx, told, false)
+	return b.auditor.Collect(ctx, append(told, b.outcomes(told)...), false)
+}
+
+// outcomes asks, as the shop would, for each payment whose customer has left without a receipt. If the bank does not tell the end
+// of an accepted one, that is a finding.
+func (b *demoBank) outcomes(told []audit.Told) (asked []audit.Told) {
+	for _, t := range told {
+		if t.Source != audit.ByPage || t.Status == "ACSC" {
+			continue
+		}
+		if s, err := b.Status(t.Payment); err == nil {
+			asked = append(asked, audit.Told{Payment: t.Payment, Source: audit.ByAPI, Status: s.Status, Version: s.Version})
+		}
+	}
+	return asked
 }
 
 func (b *demoBank) report(ctx context.Context) (r report.Report, _ error) {

@@ -63,6 +63,7 @@ func (c *Command) Run() error {
 		CoreAddr: addrs[4], CoreAdmin: addrs[5], ControlAddr: addrs[6], NodePort: reserved.First + lab.NodePorts, Nodes: coordinators, Balancer: "own", Restart: true,
 		CoreModel: "fixed:" + coreLatency.String(), CoreSeats: coreSeats, CoreFixed: true, CoreNoSync: true, Admission: "on", FairLine: true, Hospital: true,
 		Customers: customers, PasswordHash: "cheap", TOTPMax: lab.TOTPMaxForLoads, WorkersFirst: true, WorkerSignIns: workerSignIns, CampaignLead: campaignLead,
+		BookLater:   bookWithin,
 		BalancerLog: io.Discard, // on a busy machine its warnings would bury the narration
 	}
 	fmt.Printf("\n  The console will be at  http://%s/\n\nStarting a bank of %d coordinators and a worker. Ctrl-C stops it and deletes its data.\n", c.OperatorAddr, coordinators)

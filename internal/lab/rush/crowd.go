@@ -22,6 +22,8 @@ const (
 	// stay is how long a customer stays at most, and leaveWait how long the last ones may take once no more come.
 	stay      = 3 * time.Minute
 	leaveWait = 20 * time.Second
+	// bookWithin is how long the shop, but not the hospital, lets the bank take to book a payment.
+	bookWithin = time.Hour
 	// waveConnections is more than a wave has customers.
 	waveConnections = 256
 )
@@ -113,7 +115,7 @@ func (c *crowd) come(ctx, coming context.Context) {
 		patients := c.patients
 		c.lock.Unlock()
 		if redirects > 0 {
-			start(people.Job{Kind: people.Flow, Habits: habits, Trace: patients > 0}, redirects)
+			start(people.Job{Kind: people.Flow, Habits: habits, Trace: patients > 0, BookWithin: bookWithin}, redirects)
 		}
 		if patients > 0 {
 			start(people.Job{Kind: people.Flow, Habits: habits, Trace: true, Partner: lab.AsHospital(c.demo.Partner)}, patients)

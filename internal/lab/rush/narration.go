@@ -22,6 +22,8 @@ type bank interface {
 	// sendPatients sets how many customers a second come from the hospital.
 	sendPatients(rate float64)
 	waits() comparison
+	// cutCore makes the core refuse connections, or take them again.
+	cutCore(ctx context.Context, cut bool) error
 	look(ctx context.Context) (reading, error)
 	// netbank runs an operator's command, and returns its output.
 	netbank(ctx context.Context, words ...string) (string, error)
@@ -40,11 +42,13 @@ type reading struct {
 	offered, settled float64 // payments a second
 	refused          float64 // requests a second
 	line             int
+	backlog          int // payments that are confirmed, and not paid yet
 	workers          int // that serve customers
 }
 
 func (r reading) String() string {
-	return fmt.Sprintf("offered %3.0f/s  paid %3.0f/s  refused %2.0f/s  in line %4d  workers %d  %s", r.offered, r.settled, r.refused, r.line, r.workers, r.level)
+	return fmt.Sprintf("offered %3.0f/s  paid %3.0f/s  refused %2.0f/s  in line %4d  backlog %3d  workers %d  %s",
+		r.offered, r.settled, r.refused, r.line, r.backlog, r.workers, r.level)
 }
 
 const (

@@ -22,14 +22,16 @@ import (
 
 // model is a bank whose line grows while more customers come than its workers can sign in.
 type model struct {
-	redirects, debits, line       float64
-	workers                       int
-	notice                        flow.Notice
-	findings                      int
-	silent, ignoresNotices        bool
-	patients                      float64
-	compared                      comparison
-	singleLine, turnsPatientsAway bool
+	redirects, debits, line               float64
+	workers                               int
+	notice                                flow.Notice
+	findings                              int
+	silent, ignoresNotices                bool
+	patients                              float64
+	compared                              comparison
+	singleLine, turnsPatientsAway         bool
+	backlog                               float64
+	coreCut, acceptsNothing, booksNothing bool
 }
 
 func (m *model) send(redirects, debits float64) { m.redirects, m.debits = redirects, debits }
@@ -37,6 +39,11 @@ func (m *model) send(redirects, debits float64) { m.redirects, m.debits = redire
 func (m *model) sendPatients(rate float64) { m.patients = rate }
 
 func (m *model) waits() comparison { return m.compared }
+
+func (m *model) cutCore(_ context.Context, cut bool) error {
+	m.coreCut = cut
+	return nil
+}
 
 func (m *model) look(context.Context) (reading, error) {
 	if m.silent {
@@ -51,6 +58,13 @@ func (m *model) look(context.Context) (reading, error) {
 	if r.line, r.settled = int(m.line), r.offered; r.line > 0 {
 		r.level, r.verdict.Headline, r.settled, r.bottleneck = verdict.Degraded, "Some wait", most+m.debits, ops.Limit{What: "sign-in", Text: "the pool is full"}
 	}
+	switch {
+	case m.coreCut && !m.acceptsNothing:
+		m.backlog += m.redirects * lookEvery.Seconds()
+	case !m.booksNothing:
+		m.backlog = max(m.backlog-float64(coreCapacity)*lookEvery.Seconds(), 0)
+	}
+	r.backlog = int(m.backlog)
 	if m.patients > 0 {
 		shopper := people.Wait{Took: time.Duration(m.line/most) * time.Second, Paid: true}
 		patient := people.Wait{Took: time.Second, Paid: !m.turnsPatientsAway}
@@ -114,6 +128,7 @@ func TestTheTourQuotesTheBankAtEachStep(t *testing.T) {
 	rest := r.text
 	for _, want := range []string{
 		"“All is well.”", "A line has formed", "“Some wait.”", "the pool is full", `$ netbank scale out --to 6 --for 1h --reason "a sale"`, "the command's output", "nobody waits",
+		"320 customers have confirmed", "2 s later the bank has sent the whole backlog",
 		"20 patients, 20 paid", "in line was 1.0 s", "40 customers who came at the same time was 19.0 s", "does not stop the others",
 		"$ netbank scale in", "PARTIAL, and grants 37", "3 workers serve already", "no line and no refusal", "901 payments offered, 899 settled", "2345 debited",
 		"2350 payments created", "2 failed, 3 still open", "Simulated:",
@@ -136,8 +151,14 @@ func TestTheTourSaysWhatDidNotCome(t *testing.T) {
 			t.Errorf("a sale that stops the hospital: %+v", r)
 		}
 	}
+	for missed, m := range map[string]model{"a backlog": {acceptsNothing: true}, "the end of the backlog": {booksNothing: true}} {
+		r = tourOf(t, m, time.Hour)
+		if !slices.Equal(r.missed, []string{missed}) || strings.Contains(r.text, "the whole backlog") {
+			t.Errorf("without %s: %+v", missed, r)
+		}
+	}
 	r = tourOf(t, model{silent: true}, time.Hour)
-	if r.err != nil || len(r.missed) != 8 || strings.Contains(r.text, "A line has formed") || !strings.Contains(r.text, "Not as expected in this run: calm; a line;") {
+	if r.err != nil || len(r.missed) != 9 || strings.Contains(r.text, "A line has formed") || !strings.Contains(r.text, "Not as expected in this run: calm; a line;") {
 		t.Errorf("a silent bank: %+v", r)
 	}
 	if r = tourOf(t, model{findings: 1}, time.Hour); r.err == nil || strings.Contains(r.text, "no findings") {

@@ -22,7 +22,8 @@ const (
 	// mandateShare is the part of the announced sale that is paid by mandate.
 	mandateShare = .5
 	campaignLead = 10 * time.Second
-	campaignFor  = 30 * time.Second
+	campaignFor  = 20 * time.Second
+	outageFor    = 8 * time.Second
 	// readFor is the time to read a step, and stepLimit the longest wait for its condition.
 	readFor   = 14 * time.Second
 	stepLimit = 45 * time.Second
@@ -30,7 +31,7 @@ const (
 
 // run goes through all steps, whether or not their conditions come.
 func (t *tour) run(ctx context.Context) error {
-	for _, step := range []func(context.Context){t.calm, t.line, t.bottleneck, t.scaleOut, t.ebb, t.campaign} {
+	for _, step := range []func(context.Context){t.calm, t.line, t.bottleneck, t.scaleOut, t.outage, t.ebb, t.campaign} {
 		if step(ctx); ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -44,7 +45,7 @@ func (t *tour) calm(ctx context.Context) {
 	t.step("1. An ordinary day")
 	t.say("A shop sends %d customers a second to the bank. Each signs in, checks the payment and types a one-time code. Then the bank debits the account in its core banking system.", calmRate)
 	t.bank.send(calmRate, 0)
-	t.hold(ctx, readFor)
+	t.hold(ctx, readFor/2)
 	if t.await(ctx, "calm", stepLimit, isCalm) {
 		t.quote()
 	}
@@ -95,8 +96,34 @@ func (t *tour) scaleOut(ctx context.Context) {
 	}
 }
 
+func (t *tour) outage(ctx context.Context) {
+	t.step("5. The core goes away")
+	t.say("The core refuses connections for %v, and the sale goes on. The shop lets the bank book its payments later (bookBy).", outageFor)
+	if err := t.bank.cutCore(ctx, true); err != nil {
+		t.miss("the outage", "the core was not stopped: %v", err)
+		return
+	}
+	t.hold(ctx, outageFor)
+	err := t.bank.cutCore(ctx, false)
+	back := time.Now()
+	switch {
+	case ctx.Err() != nil:
+		return
+	case err != nil:
+		t.miss("the core's return", "the core was not started again: %v", err)
+		return
+	case t.last.backlog == 0:
+		t.miss("a backlog", "the bank has accepted no payment without the core.")
+		return
+	}
+	t.say("%d customers have confirmed, read “Confirmed, not paid yet”, and left. Their payments wait in the journal, and the shop ships nothing yet. Now the core is back.", t.last.backlog)
+	if t.await(ctx, "the end of the backlog", stepLimit, func(r reading) bool { return r.backlog == 0 }) {
+		t.say("%.0f s later the bank has sent the whole backlog to the core. No customer and no operator had to act.", time.Since(back).Seconds())
+	}
+}
+
 func (t *tour) ebb(ctx context.Context) {
-	t.step("5. The sale ends")
+	t.step("6. The sale ends")
 	t.bank.send(calmRate, 0)
 	t.hold(ctx, readFor/2)
 	t.compareWaits(ctx)
@@ -142,7 +169,7 @@ func summarize(waits []people.Wait) (paid int, median time.Duration) {
 }
 
 func (t *tour) campaign(ctx context.Context) {
-	t.step("6. The same crowd, announced")
+	t.step("7. The same crowd, announced")
 	t.say("This time the shop gives notice (POST /v1/campaigns): %d payments a second for %v. %.0f %% are debits under a mandate, which need no sign-in.", peakRate, campaignFor, 100*mandateShare)
 	start, ordinary := time.Now().Add(campaignLead), t.last.workers
 	notice := flow.Notice{Name: "The announced sale", Start: start, End: start.Add(campaignFor), Expected: []flow.Step{{TPS: peakRate}}, MandateShare: mandateShare}
@@ -197,7 +224,7 @@ func granted(c *flow.Campaign) int {
 
 // account ends the tour. Its error says that money is not right, or could not be checked.
 func (t *tour) account(ctx context.Context) error {
-	t.step("7. The audit")
+	t.step("8. The audit")
 	found, err := t.bank.audit(ctx)
 	if err != nil {
 		return fmt.Errorf("the audit: %w", err)
