@@ -34,8 +34,9 @@ import (
 type bankLab struct {
 	*demo.Demo
 	partner *http.Client
-	dir     string // of its data
-	next    int    // customers that no test has signed in as begin here
+	dir     string    // of its data
+	bookBy  time.Time // of the payments that a test creates; zero: they have none
+	next    int       // customers that no test has signed in as begin here
 }
 
 func TestMain(m *testing.M) { os.Exit(programs.Test(m)) }
@@ -145,6 +146,9 @@ func (l *bankLab) pay(t *testing.T, currency, amount, payee, text string, life t
 	order := map[string]any{
 		"endToEndIdentification": "order-1", "instructedAmount": map[string]string{"currency": currency, "amount": amount},
 		"creditorAccount": map[string]any{"iban": "DE89370400440532013000"}, "creditorName": payee, "remittanceInformationUnstructured": text,
+	}
+	if !l.bookBy.IsZero() {
+		order["bookBy"] = l.bookBy
 	}
 	var answer struct {
 		PaymentID string `json:"paymentId"`
