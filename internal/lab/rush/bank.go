@@ -120,7 +120,11 @@ func (b *demoBank) netbank(ctx context.Context, words ...string) (string, error)
 
 func (b *demoBank) cutCore(ctx context.Context, cut bool) error {
 	admin := harness.Client{URL: b.demo.Core.Admin, Timeout: readTimeout}
-	return admin.Call(ctx, http.MethodPut, "/faults", map[string]bool{"refuseConnections": cut}, nil)
+	err := admin.Call(ctx, http.MethodPut, "/faults", map[string]bool{"refuseConnections": cut}, nil)
+	if err != nil || !cut {
+		return err
+	}
+	return admin.Call(ctx, http.MethodDelete, "/connections", nil, nil)
 }
 
 func (b *demoBank) look(ctx context.Context) (r reading, _ error) {

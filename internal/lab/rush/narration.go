@@ -22,7 +22,7 @@ type bank interface {
 	// sendPatients sets how many customers a second come from the hospital.
 	sendPatients(rate float64)
 	waits() comparison
-	// cutCore makes the core refuse connections, or take them again.
+	// cutCore makes the core close and refuse connections, or take them again.
 	cutCore(ctx context.Context, cut bool) error
 	look(ctx context.Context) (reading, error)
 	// netbank runs an operator's command, and returns its output.
