@@ -3,19 +3,28 @@
 package browser
 
 import (
+	"net/http"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/chromedp/cdproto/page"
+
+	"netbank/internal/lab/harness"
 )
 
-const (
-	coreAway  = `{"refuseConnections": true}`
-	coreWell  = `{}`
-	confirmed = `#outcome[data-status="ACCP"]`
-)
+const confirmedOrder = `#outcome[data-status="ACCP"]`
+
+// cutCore makes the core close and refuse connections.
+func (l *bankLab) cutCore(t *testing.T) {
+	t.Helper()
+	l.faults(t, `{"refuseConnections": true}`)
+	if err := (harness.Client{URL: l.Core.Admin}).Call(t.Context(), http.MethodDelete, "/connections", nil, nil); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the bank has noticed", func() bool { return strings.Contains(l.metrics(t), "\nnetbank_core_reachable 0") })
+}
 
 // readers returns an inspector for each language.
 func readers(t *testing.T, visit func(language string) *visitor) (all []*inspector) {
@@ -31,7 +40,14 @@ func readers(t *testing.T, visit func(language string) *visitor) (all []*inspect
 func (v *visitor) pausesAccepted(language string) {
 	v.t.Helper()
 	v.reads(map[string]string{"en": "Confirmed, not paid yet", "zh-CN": "已确认，尚未付款"}[language])
-	v.open(strings.Replace(v.where(), "&hold=1", "", 1) + stays)
+	v.until("the page is paused", func() bool { // its own update can overtake the address
+		at := v.where()
+		if strings.HasSuffix(at, stays) {
+			return true
+		}
+		v.open(strings.Replace(at, "&hold=1", "", 1) + stays)
+		return false
+	})
 }
 
 // lookAtAccepted looks at the paused page, and then at what keepUpdating has fetched.
@@ -75,7 +91,7 @@ func TestBacklog_ShopsOrderIsConfirmedWhileTheCoreIsAway_AndPaidWhenItIsBack(t *
 	t.Parallel()
 	browser := startBrowser(t)
 	lab := startLab(t)
-	lab.faults(t, coreAway)
+	lab.cutCore(t)
 	confirms := func(v *visitor, language string) {
 		v.open(lab.Shop.URL + "/?lang=" + language)
 		v.click("#lamp button")
@@ -84,10 +100,11 @@ func TestBacklog_ShopsOrderIsConfirmedWhileTheCoreIsAway_AndPaidWhenItIsBack(t *
 		v.sendsCode()
 		v.pausesAccepted(language)
 	}
+	stopped := map[string]string{"en": "Yours is kept", "zh-CN": "您的付款已保存"}
 	shoppers := readers(t, func(language string) *visitor { return visit(t, browser, lab, language, true) })
 	for _, i := range shoppers {
 		confirms(i.visitor, i.language)
-		i.keepUpdating()
+		i.until("the page tells of the outage", func() bool { return strings.Contains(i.keepUpdating(), stopped[i.language]) })
 		i.lookAtAccepted("accepted-outage")
 		i.goesOn()
 		i.click("a.go")
@@ -110,9 +127,9 @@ func TestBacklog_ShopsOrderIsConfirmedWhileTheCoreIsAway_AndPaidWhenItIsBack(t *
 
 	for _, i := range shoppers {
 		i.click(".list a")
-		i.sees(confirmed)
+		i.sees(confirmedOrder)
 	}
-	lab.faults(t, coreWell)
+	lab.faults(t, `{}`)
 	for _, i := range shoppers {
 		i.sees(`#outcome[data-status="ACSC"]`)
 		i.readsEither("We ship your order", "本店即将发货")
@@ -123,7 +140,7 @@ func TestBacklog_ShopsOrderIsConfirmedWhileTheCoreIsAway_AndPaidWhenItIsBack(t *
 func (v *visitor) holdsOrder() {
 	v.t.Helper()
 	v.until("the order is confirmed", func() bool {
-		return v.glance(`document.readyState === 'complete' && document.querySelector('`+confirmed+`') ? (window.stop(), 'held') : ''`) == "held"
+		return v.glance(`document.readyState === 'complete' && document.querySelector('`+confirmedOrder+`') ? (window.stop(), 'held') : ''`) == "held"
 	})
 }
 

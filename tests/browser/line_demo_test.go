@@ -64,6 +64,12 @@ func firstNumber(text string) (n int) {
 // waiting returns how many customers are in line, according to the bank's metrics.
 func (l *bankLab) waiting(t *testing.T) int {
 	t.Helper()
+	_, rest, _ := strings.Cut(l.metrics(t), "\nnetbank_line_waiting ")
+	return firstNumber(rest)
+}
+
+func (l *bankLab) metrics(t *testing.T) string {
+	t.Helper()
 	resp, err := http.Get(l.Operator.URL + "/metrics")
 	if err != nil {
 		t.Fatal(err)
@@ -73,6 +79,5 @@ func (l *bankLab) waiting(t *testing.T) int {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, rest, _ := strings.Cut(string(text), "\nnetbank_line_waiting ")
-	return firstNumber(rest)
+	return string(text)
 }
