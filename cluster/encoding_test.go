@@ -43,6 +43,10 @@ func TestEveryRecordSurvivesEncoding(t *testing.T) {
 		l.Pace.SlowFor = time.Duration(wait.Draw(t, "slow")) * time.Millisecond
 		l.WaitMax = time.Duration(wait.Draw(t, "longest")) * time.Millisecond
 		l.BookLater = time.Duration(wait.Draw(t, "later")) * time.Millisecond
+		seconds := rapid.Int64Range(0, int64(2*gate.WaitKnownMax/time.Second))
+		l.Forecast = time.Duration(seconds.Draw(t, "forecast")) * time.Second
+		l.Stopped = time.Duration(seconds.Draw(t, "stopped")) * time.Second
+		l.incoming = time.Duration(seconds.Draw(t, "incoming")) * time.Second
 		l.Lanes = nil // see TestLanesSurviveEncoding
 		var last gate.Turn
 		for i := range l.Pace.Turns { // in ascending order

@@ -199,7 +199,7 @@ func TestBacklog_ALineForPasswordsMovesAsFastAsTheyAllow(t *testing.T) {
 			r.loop()
 			used := float64(r.result.Signed) / checks / s.Length.Seconds()
 			called := len(r.rush.crowds[saleCrowd].waits)
-			t.Logf("%.2f of the checks were used; %d of %d came in their turn; %d acted again", used, called, r.result.Signed, r.result.SignedRefused)
+			t.Logf("%.2f of the checks were used; %d came in their turn, %d confirmed, %d acted again", used, called, r.result.Signed, r.result.SignedRefused)
 			if used < 0.95 || r.result.SignedRefused > 0 || !r.line.room.Snapshot().DeferrableSignIns {
 				t.Error("want 95 %, that nobody acts again, and that the room blames password checks")
 			}
