@@ -43,14 +43,19 @@ func (n *Node) Accept(x Confirmation) (Confirmed, error) {
 // Accepts reports whether Accept would try to accept a confirmation of this payment now. It costs one atomic read.
 func (n *Node) Accepts(p *journal.Payment) bool {
 	line := n.lineState.Load()
-	return p.BookBy != 0 && line.Accepts && waiting.MayAccept(line.forecast(), n.untilBookBy(p))
+	return line.isOpenTo(p) && waiting.MayAccept(line.forecast(), n.untilBookBy(p))
 }
 
 // Deferrable reports whether a customer who begins to sign in now can count on Accept, and so needs no room at the core. It
 // costs one atomic read.
 func (n *Node) Deferrable(p *journal.Payment) bool {
 	line := n.lineState.Load()
-	return p.BookBy != 0 && line.Accepts && waiting.MayDefer(line.forecast(), n.untilBookBy(p))
+	return line.isOpenTo(p) && waiting.MayDefer(line.forecast(), n.untilBookBy(p))
+}
+
+// isOpenTo reports whether the backlog takes a payment if it has enough time left.
+func (l *Line) isOpenTo(p *journal.Payment) bool {
+	return p.BookBy != 0 && l.Accepts && !l.Pauses(p.Partner)
 }
 
 func (n *Node) untilBookBy(p *journal.Payment) time.Duration {

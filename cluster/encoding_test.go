@@ -3,6 +3,7 @@ package cluster
 import (
 	"math"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -47,6 +48,9 @@ func TestEveryRecordSurvivesEncoding(t *testing.T) {
 		l.Forecast = time.Duration(seconds.Draw(t, "forecast")) * time.Second
 		l.Stopped = time.Duration(seconds.Draw(t, "stopped")) * time.Second
 		l.incoming = time.Duration(seconds.Draw(t, "incoming")) * time.Second
+		if end := slices.Index(l.paused[:], 0); end >= 0 {
+			clear(l.paused[end:])
+		}
 		l.Lanes = nil // see TestLanesSurviveEncoding
 		var last gate.Turn
 		for i := range l.Pace.Turns { // in ascending order

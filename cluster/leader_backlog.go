@@ -88,6 +88,7 @@ func (c *call) booksBacklog() bool { return c.cmd.GetBook() != nil }
 func (l *leader) startBacklog() {
 	l.backlog = backlogController{pace: waiting.NewThrottle(), partners: make(map[journal.PartnerID]*partnerBacklog)}
 	l.backlog.archive.began = l.n.clock.now()
+	l.backlog.archive.wasCurrent = l.n.Line().Accepts
 	l.backlog.movedAt = l.now - l.n.Line().Stopped // an outage outlasts a leader
 	l.n.backlog.Store(new(BacklogStatus))
 	l.readBacklog()
@@ -162,14 +163,16 @@ func (l *leader) connected() bool {
 	return !l.breaker.open && (c == nil || c.Up() > 0)
 }
 
-func (l *leader) backlogStop() BacklogStop {
+func (l *leader) backlogStop() BacklogStop { return l.backlogStopWith(l.archiveCurrent()) }
+
+func (l *leader) backlogStopWith(archiveCurrent bool) BacklogStop {
 	b := &l.backlog
 	switch {
 	case b.guard.Held != 0:
 		return BacklogHeld
 	case b.guard.Active():
 		return BacklogUnchecked
-	case !l.archiveCurrent():
+	case !archiveCurrent:
 		return BacklogArchive
 	case l.n.clock.stopped.Load():
 		return BacklogClock
@@ -199,7 +202,7 @@ func (l *leader) bookLater() time.Duration {
 // accepts reports whether confirmations may join the backlog now. Of all reasons why it stands, only an outage of the core is
 // expected to end by itself, and leaves the journal fit to pay.
 func (l *leader) accepts() bool {
-	stop := l.backlogStop()
+	stop := l.backlogStopWith(l.archiveCurrent() || l.archivePresumed())
 	return l.bookLater() > 0 && (stop == BacklogMoves || stop == BacklogCore)
 }
 

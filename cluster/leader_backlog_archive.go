@@ -23,6 +23,8 @@ type archiveCheck struct {
 	answered bool
 	reach    journal.Millis // see CheckArchive
 	stepping bool           // a CheckBacklog is being committed
+	// wasCurrent says that the last leader accepted payments, as far as this node has heard.
+	wasCurrent bool
 }
 
 // CheckArchive calls read if this node leads and its backlog depends on the archive. read returns the Reach of the archive's newest
@@ -52,6 +54,12 @@ func (n *Node) needsArchive() bool { return n.cfg.BookLater > 0 || n.Backlog().L
 func (l *leader) archiveCurrent() bool {
 	reach := l.backlog.archive.reach
 	return reach != 0 && int64(l.n.clock.now()-reach) < ArchiveAgeMax.Milliseconds()
+}
+
+// archivePresumed reports whether a new leader still goes by the last one's check. That suffices to accept a payment, which moves no
+// money. Otherwise those who confirm during an election would have to wait for a core that may be away.
+func (l *leader) archivePresumed() bool {
+	return l.backlog.archive.wasCurrent && l.now-l.started < ArchiveAgeMax
 }
 
 // lacksArchive reports whether the backlog stands because this node cannot use the archive.

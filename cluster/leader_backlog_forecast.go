@@ -24,6 +24,14 @@ func (l *leader) backlogForRoom() pacing.Backlog {
 	return state
 }
 
+// pausedPartners leaves out all of them while the backlog stands, because an outage of the core is no partner's fault.
+func (l *leader) pausedPartners() (paused pausedPartners) {
+	if status := l.n.backlog.Load(); status.Stop == BacklogMoves {
+		copy(paused[:], status.Paused)
+	}
+	return paused
+}
+
 // findLate marks the partners whose payments may miss their bookBy at the guaranteed rate.
 func (l *leader) findLate() {
 	b, room := &l.backlog, l.line.room

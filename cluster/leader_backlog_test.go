@@ -197,6 +197,31 @@ func TestRule10_WithoutACurrentArchiveNothingIsBookedOrAccepted(t *testing.T) {
 	})
 }
 
+func TestRule10_ANewLeaderAcceptsOnTheLastOnesCheck_ButBooksNothing(t *testing.T) {
+	withBacklog(t, func(t *testing.T, r *backlogRig) {
+		x := r.attempt(3, 1)
+		r.archiveAway.Store(true)
+		r.kill(0)
+		var got Confirmed
+		var confirming sync.WaitGroup
+		confirming.Go(func() { got, _ = r.nodes[3].Accept(x) })
+		time.Sleep(time.Second)
+		r.lead(1)
+		confirming.Wait()
+		if !got.Payment.InBacklog() {
+			t.Errorf("a confirmation during the election is %v", got.Verdict)
+		}
+		time.Sleep(ArchiveAgeMax + time.Second)
+		if r.nodes[3].Line().Accepts || len(r.debits()) > 0 {
+			t.Errorf("without an archive, %d were sent; %+v", len(r.debits()), r.nodes[3].Line())
+		}
+		r.lead(2)
+		if r.nodes[2].Line().Accepts {
+			t.Error("the next leader accepts, although the last one did not")
+		}
+	})
+}
+
 func TestBacklog_ASickCoreDoesNotUseItUp(t *testing.T) {
 	f := func(name string, sick script, lostMax int) {
 		t.Run(name, func(t *testing.T) {
@@ -248,6 +273,19 @@ func TestBacklog_DeclinesPauseOnlyTheirPartner(t *testing.T) {
 		}
 		if n := r.count(declined, journal.StateRejected); n < waiting.FailuresMax || n > waiting.FailuresMax+6 {
 			t.Errorf("%d are rejected", n)
+		}
+		promises := func(partner journal.PartnerID) bool {
+			p := r.bookedIn(time.Hour)
+			p.Partner = partner
+			return r.nodes[3].Accepts(p) || r.nodes[3].Deferrable(p)
+		}
+		if promises(1) || !promises(2) {
+			t.Errorf("want promises only to the other partner: %+v", r.nodes[3].Line())
+		}
+		r.answerWith(script{work: time.Second})
+		time.Sleep(10 * time.Second)
+		if !promises(1) {
+			t.Error("the pause outlasts an approval")
 		}
 	})
 }

@@ -44,6 +44,7 @@ func encodeLine(l *Line) *wire.Line {
 		PerSecond: l.Pace.PerSecond, Guessed: l.Pace.Guessed, SlowForMs: l.Pace.SlowFor.Milliseconds(), Then: l.Pace.Then,
 		Passwords: l.Passwords, ProviderFull: l.ProviderFull, BookLaterMs: l.BookLater.Milliseconds(), Accepts: l.Accepts,
 		Bypass: l.Bypass, ForecastS: uint32(l.Forecast / time.Second), StoppedS: uint32(l.Stopped / time.Second), IncomingS: uint32(l.incoming / time.Second),
+		Paused: encodePaused(&l.paused),
 	}
 }
 
@@ -56,6 +57,7 @@ func decodeLine(w *wire.Line, last *waiting.Lanes) (l Line, err error) {
 		Passwords: w.GetPasswords(), ProviderFull: w.GetProviderFull(), Accepts: w.GetAccepts(), Bypass: w.GetBypass(),
 		Forecast: decodeSeconds(w.GetForecastS()), Stopped: decodeSeconds(w.GetStoppedS()), incoming: decodeSeconds(w.GetIncomingS()),
 		BookLater: time.Duration(min(max(w.GetBookLaterMs(), 0), BookLaterMax.Milliseconds())) * time.Millisecond,
+		paused:    decodePaused(w.GetPaused()),
 	}
 	valid := func(x float64) bool { return x >= 0 && x <= signInsMax }
 	slow := w.GetSlowForMs()
@@ -75,6 +77,22 @@ func decodeLine(w *wire.Line, last *waiting.Lanes) (l Line, err error) {
 // decodeSeconds cuts a time to a year, so that sums of several cannot overflow.
 func decodeSeconds(s uint32) time.Duration {
 	return min(time.Duration(s)*time.Second, 365*24*time.Hour)
+}
+
+func encodePaused(paused *pausedPartners) (ids []uint32) {
+	for _, id := range paused {
+		if id != 0 {
+			ids = append(ids, uint32(id))
+		}
+	}
+	return ids
+}
+
+func decodePaused(ids []uint32) (paused pausedPartners) {
+	for i, id := range ids[:min(len(ids), len(paused))] {
+		paused[i] = journal.PartnerID(id)
+	}
+	return paused
 }
 
 func encodeTurns(turns *[pacing.GroupsMax]pacing.Turn) (all []*wire.Turn) {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"time"
 
 	"netbank/cluster/gate"
@@ -31,6 +32,16 @@ type Line struct {
 	Forecast time.Duration
 	Stopped  time.Duration // For how long the backlog has not moved, in whole seconds.
 	incoming time.Duration // What the deferrable customers who have come in will add to Forecast.
+	paused   pausedPartners
+}
+
+// pausedPartners are the first of BacklogStatus.Paused, followed by zeros. An array keeps Line comparable.
+type pausedPartners [16]journal.PartnerID
+
+// Pauses reports whether the core approves none of a partner's accepted payments, although it is well. Forecast does not
+// hold for that partner, and no more of its confirmations are accepted.
+func (l *Line) Pauses(partner journal.PartnerID) bool {
+	return partner != 0 && slices.Contains(l.paused[:], partner)
 }
 
 func (l *Line) forecast() *pacing.Forecast {

@@ -1761,7 +1761,7 @@ components:
           required: [maxSeconds, accepts, forecastSeconds]
           properties:
             maxSeconds: {type: integer, minimum: 0, description: How far away a bookBy may be. A later one is cut to this.}
-            accepts: {type: boolean, description: 'Confirmations can be accepted for a later booking now, also while the core is away. It is false while the feed is stale, or the partner is locked.'}
+            accepts: {type: boolean, description: 'Confirmations can be accepted for a later booking now, also while the core is away. It is false while the feed is stale, the partner is locked, or the core keeps declining its accepted payments.'}
             forecastSeconds:
               type: integer
               minimum: 0

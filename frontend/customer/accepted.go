@@ -87,7 +87,7 @@ func (c *Pages) forecastSentences(q *request) []string {
 		return nil
 	}
 	line := c.Bank.Line()
-	if line.Stopped >= stoppedShownAfter {
+	if line.Stopped >= stoppedShownAfter || line.Pauses(q.payment.Partner) {
 		return []string{c.text(q, "accepted-stopped")}
 	}
 	wait := line.Forecast.Truncate(time.Minute) + time.Minute

@@ -40,7 +40,7 @@ func (a *API) capacityFeed(ctx *fasthttp.RequestCtx, p *partner) {
 		b = fmt.Appendf(b, `,"outage":{"start":"%s","end":"%s"}`, appendTime(nil, journal.MillisOf(outage.Start)), appendTime(nil, journal.MillisOf(outage.End)))
 	}
 	if line := a.bank.Line(); line.BookLater > 0 {
-		accepts := line.Accepts && !r.Stale && !p.locked // the line is the last leader's word
+		accepts := line.Accepts && !line.Pauses(p.id) && !r.Stale && !p.locked // the line is the last leader's word
 		b = fmt.Appendf(b, `,"bookLater":{"maxSeconds":%d,"accepts":%t,"forecastSeconds":%d}`, line.BookLater/time.Second, accepts, line.Forecast/time.Second)
 	}
 	b = fmt.Appendf(b, `,"stale":%t`, r.Stale)

@@ -449,3 +449,24 @@ func TestTheAcceptedPageShowsTheForecast(t *testing.T) {
 		b.wantPage(b.Customer(39), last, "accepted", "wait up to 1\u00a0min")
 	})
 }
+
+func TestAPausedPartnerIsPromisedNothing(t *testing.T) {
+	runWithBacklog(t, func(b *Bank) {
+		accepts := func() bool {
+			feed, err := b.Partner.Capacity()
+			must(t, err)
+			return feed.BookLater.Accepts
+		}
+		waiting := b.fillBacklog(40)
+		if !accepts() {
+			t.Error("the feed refuses a partner that is not paused")
+		}
+		b.Faults(`{"decline":"14"}`)
+		time.Sleep(30 * time.Second)
+		if accepts() {
+			t.Error("the feed says that a paused partner's payments are accepted")
+		}
+		b.wantPage(b.Customer(39), waiting[len(waiting)-1].Link, "accepted", "We cannot make this payment at the moment")
+		b.Operate(0, []string{"status"}, "the forecast does not hold for it")
+	})
+}

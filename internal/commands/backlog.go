@@ -28,13 +28,16 @@ func (t *terminal) printBacklog(b *ops.BacklogStatus) {
 		return
 	}
 	t.say("backlog   %s, the oldest for %v", plural(b.Length, "accepted payment"), b.Age())
-	if b.ForecastSeconds > 0 {
-		t.say("          forecast: booked within %v", b.Forecast())
-	}
 	if b.Stop != "" {
 		t.say("          stopped: %s", b.Why())
 	}
+	switch {
+	case b.ForecastSeconds > 0 && b.Stop != "":
+		t.say("          forecast: %v, if it stands only as long again", b.Forecast())
+	case b.ForecastSeconds > 0:
+		t.say("          forecast: booked within %v", b.Forecast())
+	}
 	for _, partner := range b.Paused {
-		t.say("          partner %d is paused: only single payments are tried", partner)
+		t.say("          partner %d is paused: only single payments are tried, and the forecast does not hold for it", partner)
 	}
 }

@@ -54,7 +54,7 @@ func (v *visitor) pausesAccepted(language string) {
 func (i *inspector) lookAtAccepted(name string) {
 	i.t.Helper()
 	i.look(name + "-paused")
-	evaluate[float64](i.visitor, `document.querySelector('main').replaceWith(new DOMParser().parseFromString(updating, 'text/html').querySelector('main'));0`)
+	i.showUpdating()
 	i.look(name)
 }
 
@@ -100,7 +100,7 @@ func TestBacklog_ShopsOrderIsConfirmedWhileTheCoreIsAway_AndPaidWhenItIsBack(t *
 		v.sendsCode()
 		v.pausesAccepted(language)
 	}
-	stopped := map[string]string{"en": "Yours is kept", "zh-CN": "您的付款已保存"}
+	stopped := map[string]string{"en": "It is waiting", "zh-CN": "它仍在等候"}
 	shoppers := readers(t, func(language string) *visitor { return visit(t, browser, lab, language, true) })
 	for _, i := range shoppers {
 		confirms(i.visitor, i.language)
@@ -117,7 +117,10 @@ func TestBacklog_ShopsOrderIsConfirmedWhileTheCoreIsAway_AndPaidWhenItIsBack(t *
 	atTheBank.reads("Payment cancelled")
 
 	atTheShop := visit(t, browser, lab, "en", true)
+	call(atTheShop, page.SetBypassCSP, page.SetBypassCSPParams{Enabled: true})
 	confirms(atTheShop, "en")
+	atTheShop.keepUpdating()
+	atTheShop.showUpdating() // the paused page has no way back
 	atTheShop.goesOn()
 	atTheShop.click("a.go")
 	atTheShop.holdsOrder()

@@ -198,9 +198,15 @@ func leaves(v *visitor) {
 }
 
 // keepUpdating fetches a paused page as it is while it updates itself. Opened, that page would not hold still for axe-core.
-func (i *inspector) keepUpdating() string {
-	i.t.Helper()
-	return evaluate[string](i.visitor, `fetch(location.href.replace('`+stays+`', '')).then(r => r.text()).then(text => window.updating = text)`, chromedp.EvalAwaitPromise)
+func (v *visitor) keepUpdating() string {
+	v.t.Helper()
+	return evaluate[string](v, `fetch(location.href.replace('`+stays+`', '')).then(r => r.text()).then(text => window.updating = text)`, chromedp.EvalAwaitPromise)
+}
+
+// showUpdating puts what keepUpdating has fetched into the paused page.
+func (v *visitor) showUpdating() {
+	v.t.Helper()
+	evaluate[float64](v, `document.querySelector('main').replaceWith(new DOMParser().parseFromString(updating, 'text/html').querySelector('main'));0`)
 }
 
 // lookAtWaiting looks at a paused page, and then at what keepUpdating has fetched.
@@ -208,7 +214,7 @@ func (i *inspector) lookAtWaiting(name string) {
 	i.t.Helper()
 	i.sees(".paused")
 	i.look(name + "-paused")
-	evaluate[float64](i.visitor, `document.querySelector('main').replaceWith(new DOMParser().parseFromString(updating, 'text/html').querySelector('main'));0`)
+	i.showUpdating()
 	i.sees(".place + .pause")
 	i.look(name)
 }

@@ -1550,6 +1550,7 @@ type Line struct {
 	ForecastS     uint32                 `protobuf:"varint,19,opt,name=forecast_s,json=forecastS,proto3" json:"forecast_s,omitempty"`          // how long an accepted payment waits at most
 	StoppedS      uint32                 `protobuf:"varint,20,opt,name=stopped_s,json=stoppedS,proto3" json:"stopped_s,omitempty"`             // for how long the backlog has not moved
 	IncomingS     uint32                 `protobuf:"varint,21,opt,name=incoming_s,json=incomingS,proto3" json:"incoming_s,omitempty"`          // what deferrable customers who have come in will add to the forecast
+	Paused        []uint32               `protobuf:"varint,22,rep,packed,name=paused,proto3" json:"paused,omitempty"`                          // partners whose confirmations are not accepted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1722,6 +1723,13 @@ func (x *Line) GetIncomingS() uint32 {
 		return x.IncomingS
 	}
 	return 0
+}
+
+func (x *Line) GetPaused() []uint32 {
+	if x != nil {
+		return x.Paused
+	}
+	return nil
 }
 
 // Lanes is a waiting.Lanes.
@@ -5891,7 +5899,7 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\bR\bapproved\"H\n" +
 	"\x06Levels\x12\x14\n" +
 	"\x05words\x18\x01 \x03(\x06R\x05words\x12(\n" +
-	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\xeb\x04\n" +
+	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\x83\x05\n" +
 	"\x04Line\x12\x16\n" +
 	"\x06closed\x18\x01 \x01(\bR\x06closed\x12!\n" +
 	"\fwatermark_ms\x18\x02 \x01(\x03R\vwatermarkMs\x12\x1d\n" +
@@ -5916,7 +5924,8 @@ const file_stream_proto_rawDesc = "" +
 	"forecast_s\x18\x13 \x01(\rR\tforecastS\x12\x1b\n" +
 	"\tstopped_s\x18\x14 \x01(\rR\bstoppedS\x12\x1d\n" +
 	"\n" +
-	"incoming_s\x18\x15 \x01(\rR\tincomingSJ\x04\b\x04\x10\x05\"y\n" +
+	"incoming_s\x18\x15 \x01(\rR\tincomingS\x12\x16\n" +
+	"\x06paused\x18\x16 \x03(\rR\x06pausedJ\x04\b\x04\x10\x05\"y\n" +
 	"\x05Lanes\x120\n" +
 	"\x06active\x18\x01 \x03(\v2\x18.netbank.stream.LineLaneR\x06active\x12\x1d\n" +
 	"\n" +
