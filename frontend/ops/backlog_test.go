@@ -184,7 +184,7 @@ func TestBacklog_EveryNodeShowsWhyItStands(t *testing.T) {
 		for _, m := range []member{leader, n.join(t, 2, 1), n.join(t, 4, 1)} {
 			expectAnswer(t, m.askAs("ann", "GET", "/api/v1/status", ""), 200, `"length":7`, `"stop":"core"`, `"backlog-stopped"`)
 			expectAnswer(t, m.askAs("ann", "GET", "/api/v1/status", ""), 200, `"forecastSeconds":95`, `"late":[3,5]`, `"backlog-late"`)
-			expectAnswer(t, m.askAs("ann", "GET", "/", ""), 200, `id="backlog"`, "the core is away or failing", "95 s, if it stands only as long again", ">3, 5<")
+			expectAnswer(t, m.askAs("ann", "GET", "/", ""), 200, `id="backlog"`, "the core is away or failing", "95 s, if the stop is at least half over", ">3, 5<")
 		}
 	})
 }

@@ -416,7 +416,7 @@ func TestPaymentsAreAcceptedWhileTheCoreIsAway_AndBookedWhenItIsBack(t *testing.
 				if accepted := slices.Repeat([]flow.Told{flow.ToldAccepted}, 30); !slices.Equal(told, accepted) || longest > 3*time.Second {
 					b.T.Fatalf("after up to %v, customers are told %v", longest, told)
 				}
-				b.wantPage(b.Customer(5), later[0].Link, "accepted", "We cannot make payments at the moment")
+				b.wantPage(b.Customer(5), later[0].Link, "accepted", "We cannot make this payment at the moment")
 				if _, told, _ := b.sale(35, 1, 5*time.Minute); told[0] == flow.ToldAccepted {
 					b.T.Error("a payment is accepted that has less time than the outage has lasted")
 				}

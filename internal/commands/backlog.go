@@ -33,7 +33,7 @@ func (t *terminal) printBacklog(b *ops.BacklogStatus) {
 	}
 	switch {
 	case b.ForecastSeconds > 0 && b.Stop != "":
-		t.say("          forecast: %v, if it stands only as long again", b.Forecast())
+		t.say("          forecast: %v, if the stop is at least half over", b.Forecast())
 	case b.ForecastSeconds > 0:
 		t.say("          forecast: booked within %v", b.Forecast())
 	}
