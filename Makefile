@@ -58,9 +58,9 @@ help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 go-version:
-	@$(GO) version >/dev/null 2>&1 || { echo "netbank needs Go 1.26 or newer; no '$(GO)' command was found. See https://go.dev/doc/install" >&2; exit 2; }
+	@$(GO) version >/dev/null 2>&1 || { echo "netbank needs Go 1.27 or newer; no '$(GO)' command was found. See https://go.dev/doc/install" >&2; exit 2; }
 	@v=$$($(GO) env GOVERSION | sed 's/^go//; s/[^0-9.].*//'); \
-	[ "$$(printf '%s\n' 1.26 "$$v" | sort -V | head -n1)" = 1.26 ] || { echo "netbank needs Go 1.26 or newer; this is Go $$v. See https://go.dev/doc/install" >&2; exit 2; }
+	[ "$$(printf '%s\n' 1.27 "$$v" | sort -V | head -n1)" = 1.27 ] || { echo "netbank needs Go 1.27 or newer; this is Go $$v. See https://go.dev/doc/install" >&2; exit 2; }
 
 build: go-version ## build bin/netbank and bin/netbank-lab
 	$(GO) build -o bin/ ./cmd/netbank ./cmd/netbank-lab

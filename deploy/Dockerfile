@@ -1,7 +1,7 @@
 # The program is built without cgo and needs no other files. The image has no shell.
 #
 #   docker build -f deploy/Dockerfile -t netbank .
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 WORKDIR /src
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -o /netbank ./cmd/netbank

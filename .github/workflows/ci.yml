@@ -35,7 +35,7 @@ jobs:
     runs-on: ubuntu-latest
     # Debian has Chromium as a package, and Ubuntu only as a snap. --init reaps the orphans of the processes that tests kill.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --shm-size 1g
     timeout-minutes: 60
     steps:

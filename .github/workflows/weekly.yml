@@ -18,7 +18,7 @@ jobs:
     # The same machine as in ci.yml, which gives the reasons.
     runs-on: ubuntu-latest
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --shm-size 1g
     timeout-minutes: 180
     steps:

@@ -3,14 +3,13 @@ package audit
 import (
 	"bufio"
 	"cmp"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"hash/maphash"
 	"io"
 	"os"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // paymentsInPart is how many payments Collect compares at once. Each takes about a kilobyte of memory meanwhile.

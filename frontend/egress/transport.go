@@ -97,7 +97,7 @@ func Connect(ctx context.Context, transport http.RoundTripper, to *url.URL) erro
 		}
 		return nil
 	case *http.Transport:
-		// Go 1.26 does not count such a connection against the limit, but counts its end, and then panics.
+		// net/http does not count such a connection against the limit, but counts its end, and then panics.
 		unlimited := t.Clone()
 		unlimited.MaxConnsPerHost = 0
 		conn, err := unlimited.NewClientConn(ctx, to.Scheme, net.JoinHostPort(to.Hostname(), to.Port()))

@@ -3,12 +3,11 @@ package partner
 import (
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Card gateways can reserve an amount now and capture it, or a part of it, later. The bank has no such step.

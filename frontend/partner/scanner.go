@@ -2,10 +2,9 @@ package partner
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"sync"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // depthMax is how deeply the values in a body may be nested, ignored fields included.

@@ -47,7 +47,7 @@ func (a *Archive) damaged(name string, why error) error {
 }
 
 func cipherOf(key []byte) sio.Config {
-	return sio.Config{MinVersion: sio.Version20, MaxVersion: sio.Version20, CipherSuites: []byte{sio.AES_256_GCM}, Key: key}
+	return sio.Config{MinVersion: sio.Version20, MaxVersion: sio.Version20, CipherSuites: []byte{sio.AES_GCM}, Key: key}
 }
 
 // encrypt returns a part and its size. keyID is the one in its name.

@@ -25,7 +25,7 @@ func TestGoAPIOnlyGrows(t *testing.T) {
 // writeModule writes a module with one file for each package, and returns its directory.
 func writeModule(t *testing.T, packages map[string]string) string {
 	t.Helper()
-	files := fstest.MapFS{"go.mod": {Data: []byte("module netbank\ngo 1.26\n")}, "go.sum": {}}
+	files := fstest.MapFS{"go.mod": {Data: []byte("module netbank\ngo 1.27\n")}, "go.sum": {}}
 	for dir, code := range packages {
 		files[dir+"/code.go"] = &fstest.MapFile{Data: []byte(code)}
 	}

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	jsonv2 "github.com/go-json-experiment/json"
+	jsonv2 "encoding/json/v2"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
