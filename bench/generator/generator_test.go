@@ -6,11 +6,14 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
+	"io"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"netbank/bench/demo"
@@ -107,12 +110,18 @@ func TestServe_ARemoteLoadStopsWhenItsInputEnds(t *testing.T) {
 	}
 	j := job()
 	j.Kind, j.Measure = people.Create, time.Minute
-	var in, out bytes.Buffer
-	_ = json.NewEncoder(&in).Encode(order{Bank: bank, Jobs: []people.Job{j}})
-	_ = json.NewEncoder(&in).Encode(order{Start: time.Now()})
-	if err := Serve(t.Context(), &in, &out); err != nil || !strings.Contains(out.String(), context.Canceled.Error()) {
-		t.Errorf("%v, said %.200q", err, &out)
+	f := func(end, want error) {
+		t.Helper()
+		var in, out bytes.Buffer
+		_ = json.NewEncoder(&in).Encode(order{Bank: bank, Jobs: []people.Job{j}})
+		_ = json.NewEncoder(&in).Encode(order{Start: time.Now()})
+		err := Serve(t.Context(), io.MultiReader(&in, iotest.ErrReader(end)), &out)
+		if !errors.Is(err, want) || !strings.Contains(out.String(), context.Canceled.Error()) {
+			t.Errorf("after %v: %v, said %.200q", end, err, &out)
+		}
 	}
+	f(io.EOF, nil)
+	f(io.ErrClosedPipe, io.ErrClosedPipe)
 }
 
 func TestProcesses_ErrorsNameTheProcess(t *testing.T) {

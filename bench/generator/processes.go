@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -33,14 +35,15 @@ type report struct {
 
 // Serve carries out the orders that it reads from in, one after the other, until in ends.
 func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
-	orders, reports := json.NewDecoder(bufio.NewReader(in)), json.NewEncoder(out)
+	orders, reports := jsontext.NewDecoder(in), json.NewEncoder(out)
+	readOrder := func(o *order) error { return jsonv2.UnmarshalDecode(orders, o, json.DefaultOptionsV1()) }
 	var (
 		d   *demo.Demo
 		dir string
 	)
 	for {
 		var o order
-		if err := orders.Decode(&o); errors.Is(err, io.EOF) {
+		if err := readOrder(&o); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
 			return fmt.Errorf("generator: an order: %w", err)
@@ -62,12 +65,12 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 					return time.Time{}, err
 				}
 				var start order
-				if err := orders.Decode(&start); err != nil {
+				if err := readOrder(&start); err != nil {
 					return time.Time{}, fmt.Errorf("generator: no start came: %w", err)
 				}
 				if o.Bank != nil { // no signal reaches another machine, so the end of the input stops the load
 					listener.Go(func() {
-						if !orders.More() {
+						if orders.PeekKind() == jsontext.KindInvalid {
 							stop()
 						}
 					})

@@ -88,6 +88,8 @@ func TestJSONIsReadInEveryArrangement(t *testing.T) {
 	f(a+"\n"+strings.Repeat("x", 2*RowBytesMax)+"\n"+b, "line 1 {id:1", "line 3 {id:2", "line 2: the line is longer")
 	f("[\n"+a+",\n"+b[:9], "line 3: the file ends in the middle")
 	f("[\n"+a+"\n", "line 3: the file ends in the middle")
+	f("[\n"+a+",\n", "line 3: the file ends in the middle")
+	f(`{"data":[`+a+`],"page":`, "line 1: the file ends in the middle")
 	f("[\n"+a+"\n"+b+"]", "line 3: the record that begins here is not JSON")
 	f("[\n"+a+"]\n["+b+"]", "line 2: something else follows")
 	for _, empty := range []string{"", "\ufeff\r\n", "[]", "id,user\n,\n"} {

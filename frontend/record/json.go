@@ -122,7 +122,7 @@ func (v *values) next() (r Record, err error) {
 	switch err := v.decoder.Decode(&value); {
 	case errors.Is(err, errRowTooLong):
 		return r, &LineError{r.Place, fmt.Errorf("the record is longer than %d bytes; write the records as an array, or one per line", RowBytesMax)}
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+	case isCutOff(err):
 		return r, &LineError{r.Place, errCutOff}
 	case err != nil:
 		return r, &LineError{r.Place, fmt.Errorf("the record that begins here is not JSON (%w); look for a missing or surplus comma, bracket or quotation mark", err)}
@@ -134,6 +134,14 @@ func (v *values) next() (r Record, err error) {
 }
 
 var errCutOff = errors.New("the file ends in the middle of its JSON; export or copy it again")
+
+// isCutOff reports whether a decoder has met the end of its input. If More was the first to meet it, only the error's text says so.
+func isCutOff(err error) bool {
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return syntax.Error() == "unexpected end of JSON input"
+	}
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+}
 
 // end returns io.EOF if only plain values and the closing brackets follow.
 func (v *values) end(line int) error {
