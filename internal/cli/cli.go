@@ -67,11 +67,12 @@ func Exit(program string, err error, w io.Writer) int {
 
 // nodeError has ended a node, whose exit must not wait for a blocked log.
 type nodeError struct {
-	error
+	err    error
 	exitBy time.Time
 }
 
-func (e *nodeError) Unwrap() error { return e.error }
+func (e *nodeError) Error() string { return e.err.Error() }
+func (e *nodeError) Unwrap() error { return e.err }
 
 // Quoted quotes a word for a POSIX shell.
 func Quoted(word string) string { return shell.Quoted(word) }
