@@ -117,7 +117,12 @@ func (b *Bank) unresolved(ctx context.Context) (int, error) {
 }
 
 // Settled calls f for each settled payment, with the time of its outcome by the journal's clock.
-func (b *Bank) Settled(ctx context.Context, f func(payment string, at time.Time, byMandate bool)) error {
+func (b *Bank) Settled(ctx context.Context, f func(at time.Time, byMandate bool)) error {
+	return b.SettledPayments(ctx, func(_ string, at time.Time, byMandate bool) { f(at, byMandate) })
+}
+
+// SettledPayments is Settled with each payment's ID.
+func (b *Bank) SettledPayments(ctx context.Context, f func(payment string, at time.Time, byMandate bool)) error {
 	body, err := b.get(ctx, b.operator+"/api/v1/payments", b.token)
 	if err != nil {
 		return err

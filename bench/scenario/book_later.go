@@ -232,7 +232,7 @@ func (a *laterArm) run(ctx context.Context) (err error) {
 	}
 	_ = a.auditor.Drain(ctx, false, auditPatience) // the audit reports what is left
 	a.settled = make(map[string]time.Time)
-	if err := a.auditor.Settled(ctx, func(payment string, at time.Time, _ bool) { a.settled[payment] = at }); err != nil {
+	if err := a.auditor.SettledPayments(ctx, func(payment string, at time.Time, _ bool) { a.settled[payment] = at }); err != nil {
 		return err
 	}
 	if err := a.askForUnpaid(); err != nil {

@@ -24,7 +24,7 @@ type settlement struct {
 }
 
 func (b *bench) settlements(ctx context.Context) (all []settlement, err error) {
-	err = b.auditor.Settled(ctx, func(_ string, at time.Time, debit bool) { all = append(all, settlement{at, debit}) })
+	err = b.auditor.Settled(ctx, func(at time.Time, debit bool) { all = append(all, settlement{at, debit}) })
 	return all, err
 }
 
