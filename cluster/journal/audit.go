@@ -37,6 +37,8 @@ const (
 	VerbPlanDelete     = "plan-delete"
 	VerbPlanSchedule   = "plan-scheduled"
 	VerbPlanEnd        = "plan-deactivate"
+	VerbNoticePublish  = "notice-publish"
+	VerbNoticeWithdraw = "notice-withdraw"
 	VerbCampaignGrant  = "campaign-grant"
 	VerbCampaignCancel = "campaign-cancel"
 	VerbWorkersFloor   = "workers-floor" // plans and campaigns need another number of workers

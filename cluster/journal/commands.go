@@ -110,6 +110,7 @@ var commandTable = indexByBody(
 	row((*Command).GetActivatePlan, (*Machine).activatePlan, VersionStatistics, activatePlanNeeds, noSubject),
 	row((*Command).GetApprovePlan, (*Machine).approvePlan, VersionStatistics, approvalNeeds, noSubject),
 	row((*Command).GetDeactivatePlan, (*Machine).deactivatePlan, VersionStatistics, needsNothing, noSubject),
+	row((*Command).GetPutWaitingNotice, (*Machine).putWaitingNotice, VersionSaleDay, needsNothing, noSubject),
 	row((*Command).GetNoticeCampaign, (*Machine).noticeCampaign, VersionStatistics, campaignNeeds, noSubject),
 	row((*Command).GetDecideCampaign, (*Machine).decideCampaign, VersionStatistics, grantNeeds, noSubject),
 	row((*Command).GetCancelCampaign, (*Machine).cancelCampaign, VersionStatistics, needsNothing, noSubject),

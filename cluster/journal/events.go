@@ -199,6 +199,9 @@ func (m *Machine) eventOf(a *Act) *Event {
 	if a.Verb == VerbOperatorAdd || a.Verb == VerbOperatorRemove {
 		e.Holder, _, _ = strings.Cut(a.Detail, ", ")
 	}
+	if a.Verb == VerbNoticePublish { // its detail is free text
+		return &e
+	}
 	for pair := range strings.FieldsFuncSeq(a.Detail, func(r rune) bool { return r == ',' || r == ':' }) {
 		key, value, _ := strings.Cut(strings.TrimSpace(pair), " ")
 		n, _ := strconv.ParseUint(value, 10, 64)

@@ -59,6 +59,7 @@ type Plan struct {
 	Workers       uint32              // the least number of workers
 	Advice        Advice
 	LineWaitMax   Millis
+	Notice        WaitingNotice // shown while the plan is in force
 }
 
 // Outage reports whether the plan stops payments in both channels.
@@ -96,6 +97,8 @@ func (p *Plan) Check(l *Limits) error {
 		return fmt.Errorf("lineWaitMaxSeconds is %d; choose %d to %d", p.LineWaitMax/second, LineWaitLeast/second, LineWaitMost/second)
 	case p.Advice > AdviceFull:
 		return fmt.Errorf("advice is %d; choose open, busy, prefer-mandate or full", p.Advice)
+	case !p.Notice.validOrNone():
+		return p.Notice.Check()
 	}
 	return nil
 }
@@ -133,7 +136,7 @@ func mergeWeights(base, over []Weight) []Weight {
 func (p *Plan) Message() *command.Plan {
 	c := &command.Plan{
 		Name: p.Name, Description: p.Description, RedirectShare: uint32(p.RedirectShare), Level: p.Level, Workers: p.Workers, Advice: uint32(p.Advice),
-		LineWaitMaxMs: uint32(p.LineWaitMax),
+		LineWaitMaxMs: uint32(p.LineWaitMax), Notice: p.Notice.Message(),
 	}
 	for class, share := range p.Shares {
 		c.Shares = append(c.Shares, uint32(share))
@@ -167,11 +170,17 @@ func (m *Machine) planOf(c *command.Plan) (p Plan, ok bool) {
 	if m.version >= VersionLanes {
 		p.LineWaitMax = Millis(c.LineWaitMaxMs)
 	}
+	if m.version >= VersionSaleDay {
+		p.Notice = waitingNoticeOf(c.Notice)
+	}
 	return p, p.Check(&m.limits) == nil
 }
 
 // version returns the first version that can read the plan.
 func (p *Plan) version() uint32 {
+	if p.Notice != (WaitingNotice{}) {
+		return VersionSaleDay
+	}
 	if p.LineWaitMax != 0 {
 		return VersionLanes
 	}

@@ -6,8 +6,8 @@ import (
 	"netbank/cluster/journal/command"
 )
 
-// Schedule holds what is set to happen at certain times: contingency plans and campaigns. It is immutable: each change
-// creates a new one with the next version.
+// Schedule holds what is set to happen at certain times: contingency plans, campaigns and a notice. It is immutable: each
+// change creates a new one with the next version.
 //
 // It follows the journal's time alone. The first entry at or after Due starts and ends what is due, before its commands
 // are applied, so it does not matter which node leads by then.
@@ -20,7 +20,8 @@ type Schedule struct {
 	Pending     Activation   // waits for a second operator
 	Campaigns   []Campaign   // those that have not ended, in the order of their notices
 	Nodes       NodeCapacity
-	Due         Millis // when something starts or ends next; 0 if never
+	Notice      PublishedNotice // the last that an operator has published; it may have ended
+	Due         Millis          // when something starts or ends next; 0 if never
 
 	active                 uint64 // the number of the activation in force
 	outageStart, outageEnd Millis // of the last outage under a plan
@@ -175,21 +176,28 @@ func (s *Schedule) write(w *snapshotWriter) {
 	}
 }
 
-// planHasLineWait is a flag in the byte of a plan's advice. The longest wait then follows the weights.
-const planHasLineWait = 1 << 6
+// Flags in the byte of a plan's advice. The longest wait and the notice then follow the weights.
+const (
+	planHasLineWait = 1 << 6
+	planHasNotice   = 1 << 5
+)
 
 func appendPlan(to []byte, p *Plan) []byte {
 	to = appendText(appendText(to, p.Name), p.Description)
 	for class, share := range p.Shares {
 		to = appendUints(to, uint64(share), uint64(bit(p.HasShare[class])), uint64(bit(p.Closed[class])))
 	}
-	advice := byte(p.Advice) | planHasLineWait*bit(p.LineWaitMax != 0)
+	hasNotice := p.Notice != WaitingNotice{}
+	advice := byte(p.Advice) | planHasLineWait*bit(p.LineWaitMax != 0) | planHasNotice*bit(hasNotice)
 	to = appendUints(to, uint64(p.RedirectShare), uint64(p.Level), uint64(p.Workers), uint64(advice), uint64(len(p.Weights)))
 	for _, w := range p.Weights {
 		to = appendUints(to, uint64(w.Partner), uint64(w.Hundredths))
 	}
 	if p.LineWaitMax != 0 {
 		to = appendUints(to, uint64(p.LineWaitMax))
+	}
+	if hasNotice {
+		to = appendWaitingNotice(to, p.Notice)
 	}
 	return to
 }
@@ -207,6 +215,10 @@ func (p *parser) plan() (plan Plan) {
 		plan.Advice &^= planHasLineWait
 		plan.LineWaitMax = p.millis()
 		p.bad = p.bad || plan.LineWaitMax == 0
+	}
+	if plan.Advice&planHasNotice != 0 {
+		plan.Advice &^= planHasNotice
+		plan.Notice = p.waitingNotice()
 	}
 	limits := DefaultLimits()
 	p.bad = p.bad || plan.Check(&limits) != nil

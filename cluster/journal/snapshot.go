@@ -28,8 +28,9 @@ const (
 	// by authenticator codes, 6 no closed contradictions, 7 no blocked customers, 8 no guesses at codes by message, 9
 	// nothing that a batch of VersionCores has written, 10 nothing of VersionMandates, 11 nothing of VersionStatistics,
 	// 12 nothing of VersionSignIn, 13 no typing time, 14 nothing of VersionSecurity, 15 nothing of VersionArchive,
-	// 16 nothing of VersionRush, 17 nothing of VersionLanes, 18 nothing of VersionProvider, and 19 nothing of VersionBacklog.
-	snapshotVersion = 20
+	// 16 nothing of VersionRush, 17 nothing of VersionLanes, 18 nothing of VersionProvider, 19 nothing of VersionBacklog,
+	// and 20 nothing of VersionSaleDay.
+	snapshotVersion = 21
 	frameMax        = 64 << 10 // the largest contents of a frame
 	snapshotRecord  = 64 << 10 // the longest record
 )
@@ -105,6 +106,9 @@ const kindProviderRate = 110
 
 // kindBacklogGuard is the record of an active BacklogGuard, since version 20.
 const kindBacklogGuard = 120
+
+// kindWaitingNotice is the record of an operator's PublishedNotice, since version 21.
+const kindWaitingNotice = 125
 
 // placeOf returns the rank of a kind in a snapshot.
 func placeOf(kind byte) int {
@@ -296,6 +300,7 @@ func (l *Live) write(w *snapshotWriter, byTOTP []countedTOTP) {
 	writeLineWaitMax(w, l.policy)
 	writeProviderRate(w, l.policy)
 	l.backlogGuard.write(w)
+	l.schedule.Notice.write(w)
 	w.record(kindEnd, nil)
 }
 

@@ -224,6 +224,8 @@ func (t *tables) read(r *snapshotReader) {
 			ok = t.readProviderRate(&p) && ok
 		case kindBacklogGuard:
 			ok = t.backlogGuard.read(&p) && ok
+		case kindWaitingNotice:
+			ok = t.readWaitingNotice(&p) && ok
 		case kindEnd:
 			ok = t.requestsMatch() && t.indexBacklog() && t.enqueueAll() && t.enlistAll(granted) && t.outboxAddsUp() && ok
 		default:

@@ -40,7 +40,8 @@ const (
 	VersionProvider   = 29 // customers sign in at the bank's identity provider; the policy states its rate
 	VersionIdentity   = 30 // a recovery at the provider leaves a block of its own; an id that has changed hands does not move there
 	VersionBacklog    = 31 // a confirmed payment can wait in the journal
-	VersionNewest     = VersionBacklog
+	VersionSaleDay    = 32 // operators and plans publish a notice to waiting customers
+	VersionNewest     = VersionSaleDay
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
@@ -431,6 +432,9 @@ func moveLineNeeds(c *command.MoveLine) versions {
 }
 
 func putPlanNeeds(c *command.PutPlan) versions {
+	if c.GetPlan().GetNotice() != nil {
+		return knownFrom(VersionSaleDay)
+	}
 	if c.GetPlan().GetLineWaitMaxMs() != 0 {
 		return knownFrom(VersionLanes)
 	}
@@ -438,6 +442,9 @@ func putPlanNeeds(c *command.PutPlan) versions {
 }
 
 func activatePlanNeeds(c *command.ActivatePlan) versions {
+	if c.GetPlan().GetNotice() != nil {
+		return knownFrom(VersionSaleDay)
+	}
 	if c.GetPlan().GetLineWaitMaxMs() != 0 {
 		return knownFrom(VersionLanes)
 	}

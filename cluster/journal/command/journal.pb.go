@@ -816,6 +816,7 @@ type Command struct {
 	//	*Command_CheckBacklog
 	//	*Command_ReleaseBacklog
 	//	*Command_EndUnbooked
+	//	*Command_PutWaitingNotice
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1873,6 +1874,15 @@ func (x *Command) GetEndUnbooked() *EndUnbooked {
 	return nil
 }
 
+func (x *Command) GetPutWaitingNotice() *PutWaitingNotice {
+	if x != nil {
+		if x, ok := x.Body.(*Command_PutWaitingNotice); ok {
+			return x.PutWaitingNotice
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -2325,6 +2335,10 @@ type Command_EndUnbooked struct {
 	EndUnbooked *EndUnbooked `protobuf:"bytes,284,opt,name=end_unbooked,json=endUnbooked,proto3,oneof"`
 }
 
+type Command_PutWaitingNotice struct {
+	PutWaitingNotice *PutWaitingNotice `protobuf:"bytes,290,opt,name=put_waiting_notice,json=putWaitingNotice,proto3,oneof"`
+}
+
 func (*Command_PutPartner) isCommand_Body() {}
 
 func (*Command_LockPartner) isCommand_Body() {}
@@ -2548,6 +2562,8 @@ func (*Command_CheckBacklog) isCommand_Body() {}
 func (*Command_ReleaseBacklog) isCommand_Body() {}
 
 func (*Command_EndUnbooked) isCommand_Body() {}
+
+func (*Command_PutWaitingNotice) isCommand_Body() {}
 
 // PutPartner adds a partner, or replaces the one with the same id.
 type PutPartner struct {
@@ -11902,6 +11918,7 @@ type Plan struct {
 	Workers       uint32                 `protobuf:"varint,9,opt,name=workers,proto3" json:"workers,omitempty"`
 	Advice        uint32                 `protobuf:"varint,10,opt,name=advice,proto3" json:"advice,omitempty"`                                        // journal.Advice
 	LineWaitMaxMs uint32                 `protobuf:"varint,11,opt,name=line_wait_max_ms,json=lineWaitMaxMs,proto3" json:"line_wait_max_ms,omitempty"` // since version 27
+	Notice        *WaitingNotice         `protobuf:"bytes,12,opt,name=notice,proto3" json:"notice,omitempty"`                                         // since version 32
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12013,6 +12030,135 @@ func (x *Plan) GetLineWaitMaxMs() uint32 {
 	return 0
 }
 
+func (x *Plan) GetNotice() *WaitingNotice {
+	if x != nil {
+		return x.Notice
+	}
+	return nil
+}
+
+// WaitingNotice is the bank's own word to customers who wait.
+type WaitingNotice struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	English       string                 `protobuf:"bytes,1,opt,name=english,proto3" json:"english,omitempty"`
+	Chinese       string                 `protobuf:"bytes,2,opt,name=chinese,proto3" json:"chinese,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WaitingNotice) Reset() {
+	*x = WaitingNotice{}
+	mi := &file_journal_proto_msgTypes[125]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WaitingNotice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WaitingNotice) ProtoMessage() {}
+
+func (x *WaitingNotice) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[125]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WaitingNotice.ProtoReflect.Descriptor instead.
+func (*WaitingNotice) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{125}
+}
+
+func (x *WaitingNotice) GetEnglish() string {
+	if x != nil {
+		return x.English
+	}
+	return ""
+}
+
+func (x *WaitingNotice) GetChinese() string {
+	if x != nil {
+		return x.Chinese
+	}
+	return ""
+}
+
+// PutWaitingNotice publishes a notice in place of the last one. Without a notice and an end, it withdraws that.
+type PutWaitingNotice struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Notice        *WaitingNotice         `protobuf:"bytes,1,opt,name=notice,proto3" json:"notice,omitempty"`
+	EndMs         int64                  `protobuf:"varint,2,opt,name=end_ms,json=endMs,proto3" json:"end_ms,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutWaitingNotice) Reset() {
+	*x = PutWaitingNotice{}
+	mi := &file_journal_proto_msgTypes[126]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutWaitingNotice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutWaitingNotice) ProtoMessage() {}
+
+func (x *PutWaitingNotice) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[126]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutWaitingNotice.ProtoReflect.Descriptor instead.
+func (*PutWaitingNotice) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{126}
+}
+
+func (x *PutWaitingNotice) GetNotice() *WaitingNotice {
+	if x != nil {
+		return x.Notice
+	}
+	return nil
+}
+
+func (x *PutWaitingNotice) GetEndMs() int64 {
+	if x != nil {
+		return x.EndMs
+	}
+	return 0
+}
+
+func (x *PutWaitingNotice) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *PutWaitingNotice) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
 // PutPlan stores a plan, or replaces the one with the same name.
 type PutPlan struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12026,7 +12172,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[125]
+	mi := &file_journal_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12038,7 +12184,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[125]
+	mi := &file_journal_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12051,7 +12197,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{125}
+	return file_journal_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -12098,7 +12244,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[126]
+	mi := &file_journal_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12110,7 +12256,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[126]
+	mi := &file_journal_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12123,7 +12269,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{126}
+	return file_journal_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -12186,7 +12332,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[127]
+	mi := &file_journal_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12198,7 +12344,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[127]
+	mi := &file_journal_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12211,7 +12357,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{127}
+	return file_journal_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -12240,7 +12386,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[128]
+	mi := &file_journal_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12252,7 +12398,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[128]
+	mi := &file_journal_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12265,7 +12411,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{128}
+	return file_journal_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -12306,7 +12452,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[129]
+	mi := &file_journal_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12318,7 +12464,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[129]
+	mi := &file_journal_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12331,7 +12477,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{129}
+	return file_journal_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -12400,7 +12546,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[130]
+	mi := &file_journal_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12412,7 +12558,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[130]
+	mi := &file_journal_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12425,7 +12571,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{130}
+	return file_journal_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -12455,7 +12601,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[131]
+	mi := &file_journal_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12467,7 +12613,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[131]
+	mi := &file_journal_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12480,7 +12626,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{131}
+	return file_journal_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -12524,7 +12670,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[132]
+	mi := &file_journal_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12536,7 +12682,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[132]
+	mi := &file_journal_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12549,7 +12695,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{132}
+	return file_journal_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -12593,7 +12739,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[133]
+	mi := &file_journal_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12605,7 +12751,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[133]
+	mi := &file_journal_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12618,7 +12764,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{133}
+	return file_journal_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -12660,7 +12806,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[134]
+	mi := &file_journal_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12672,7 +12818,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[134]
+	mi := &file_journal_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12685,7 +12831,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{134}
+	return file_journal_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -12713,7 +12859,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[135]
+	mi := &file_journal_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12725,7 +12871,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[135]
+	mi := &file_journal_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12738,7 +12884,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{135}
+	return file_journal_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -12768,7 +12914,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[136]
+	mi := &file_journal_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12780,7 +12926,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[136]
+	mi := &file_journal_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12793,7 +12939,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{136}
+	return file_journal_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -12847,7 +12993,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[137]
+	mi := &file_journal_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12859,7 +13005,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[137]
+	mi := &file_journal_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12872,7 +13018,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{137}
+	return file_journal_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -12934,7 +13080,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
 	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\x12&\n" +
-	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xd5;\n" +
+	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xa9<\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -13062,7 +13208,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x04book\x18\x99\x02 \x01(\v2\x15.netbank.journal.BookH\x00R\x04book\x12E\n" +
 	"\rcheck_backlog\x18\x9a\x02 \x01(\v2\x1d.netbank.journal.CheckBacklogH\x00R\fcheckBacklog\x12K\n" +
 	"\x0frelease_backlog\x18\x9b\x02 \x01(\v2\x1f.netbank.journal.ReleaseBacklogH\x00R\x0ereleaseBacklog\x12B\n" +
-	"\fend_unbooked\x18\x9c\x02 \x01(\v2\x1c.netbank.journal.EndUnbookedH\x00R\vendUnbookedB\x06\n" +
+	"\fend_unbooked\x18\x9c\x02 \x01(\v2\x1c.netbank.journal.EndUnbookedH\x00R\vendUnbooked\x12R\n" +
+	"\x12put_waiting_notice\x18\xa2\x02 \x01(\v2!.netbank.journal.PutWaitingNoticeH\x00R\x10putWaitingNoticeB\x06\n" +
 	"\x04body\"\xe9\x05\n" +
 	"\n" +
 	"PutPartner\x12\x0e\n" +
@@ -13908,7 +14055,7 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"stored_max\x18\x03 \x01(\x04R\tstoredMax\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x05 \x01(\tR\boperator\"\xd4\x02\n" +
+	"\boperator\x18\x05 \x01(\tR\boperator\"\x8c\x03\n" +
 	"\x04Plan\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x16\n" +
@@ -13921,7 +14068,16 @@ const file_journal_proto_rawDesc = "" +
 	"\aworkers\x18\t \x01(\rR\aworkers\x12\x16\n" +
 	"\x06advice\x18\n" +
 	" \x01(\rR\x06advice\x12'\n" +
-	"\x10line_wait_max_ms\x18\v \x01(\rR\rlineWaitMaxMs\"|\n" +
+	"\x10line_wait_max_ms\x18\v \x01(\rR\rlineWaitMaxMs\x126\n" +
+	"\x06notice\x18\f \x01(\v2\x1e.netbank.journal.WaitingNoticeR\x06notice\"C\n" +
+	"\rWaitingNotice\x12\x18\n" +
+	"\aenglish\x18\x01 \x01(\tR\aenglish\x12\x18\n" +
+	"\achinese\x18\x02 \x01(\tR\achinese\"\x95\x01\n" +
+	"\x10PutWaitingNotice\x126\n" +
+	"\x06notice\x18\x01 \x01(\v2\x1e.netbank.journal.WaitingNoticeR\x06notice\x12\x15\n" +
+	"\x06end_ms\x18\x02 \x01(\x03R\x05endMs\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\"|\n" +
 	"\aPutPlan\x12)\n" +
 	"\x04plan\x18\x01 \x01(\v2\x15.netbank.journal.PlanR\x04plan\x12\x12\n" +
 	"\x04drop\x18\x02 \x01(\bR\x04drop\x12\x16\n" +
@@ -14070,7 +14226,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 138)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 140)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(SignInWay)(0),                  // 1: netbank.journal.SignInWay
@@ -14208,19 +14364,21 @@ var file_journal_proto_goTypes = []any{
 	(*BankLimit)(nil),               // 133: netbank.journal.BankLimit
 	(*PutRetention)(nil),            // 134: netbank.journal.PutRetention
 	(*Plan)(nil),                    // 135: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 136: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 137: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 138: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 139: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 140: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 141: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 142: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 143: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 144: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 145: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 146: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 147: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 148: netbank.journal.RecordMinute
+	(*WaitingNotice)(nil),           // 136: netbank.journal.WaitingNotice
+	(*PutWaitingNotice)(nil),        // 137: netbank.journal.PutWaitingNotice
+	(*PutPlan)(nil),                 // 138: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 139: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 140: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 141: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 142: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 143: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 144: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 145: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 146: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 147: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 148: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 149: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 150: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	12,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -14313,17 +14471,17 @@ var file_journal_proto_depIdxs = []int32{
 	131, // 87: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
 	132, // 88: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
 	134, // 89: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	145, // 90: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	146, // 91: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	148, // 92: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	136, // 93: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	137, // 94: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	138, // 95: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	139, // 96: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	140, // 97: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	142, // 98: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	143, // 99: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	144, // 100: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	147, // 90: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	148, // 91: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	150, // 92: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	138, // 93: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	139, // 94: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	140, // 95: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	141, // 96: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	142, // 97: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	144, // 98: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	145, // 99: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	146, // 100: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
 	85,  // 101: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
 	86,  // 102: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
 	62,  // 103: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
@@ -14336,66 +14494,69 @@ var file_journal_proto_depIdxs = []int32{
 	36,  // 110: netbank.journal.Command.check_backlog:type_name -> netbank.journal.CheckBacklog
 	37,  // 111: netbank.journal.Command.release_backlog:type_name -> netbank.journal.ReleaseBacklog
 	38,  // 112: netbank.journal.Command.end_unbooked:type_name -> netbank.journal.EndUnbooked
-	15,  // 113: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 114: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	17,  // 115: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
-	26,  // 116: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	2,   // 117: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	17,  // 118: netbank.journal.PutCustomer.line:type_name -> netbank.journal.ImportLine
-	1,   // 119: netbank.journal.PutCustomer.sign_in:type_name -> netbank.journal.SignInWay
-	20,  // 120: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
-	2,   // 121: netbank.journal.ImportHistory.person:type_name -> netbank.journal.Person
-	19,  // 122: netbank.journal.ImportHistory.fields:type_name -> netbank.journal.FieldRevision
-	10,  // 123: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
-	22,  // 124: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
-	24,  // 125: netbank.journal.ListWidenings.changes:type_name -> netbank.journal.ListedChange
-	3,   // 126: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
-	3,   // 127: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	3,   // 128: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	32,  // 129: netbank.journal.Accept.confirmation:type_name -> netbank.journal.Authorise
-	4,   // 130: netbank.journal.CheckBacklog.step:type_name -> netbank.journal.BacklogCheck
-	5,   // 131: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	6,   // 132: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	6,   // 133: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	3,   // 134: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	47,  // 135: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	3,   // 136: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	98,  // 137: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	3,   // 138: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
-	33,  // 139: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
-	7,   // 140: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	5,   // 141: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	8,   // 142: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	8,   // 143: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	9,   // 144: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	9,   // 145: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	90,  // 146: netbank.journal.MoveLine.lanes:type_name -> netbank.journal.MoveLane
-	95,  // 147: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	33,  // 148: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	33,  // 149: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	33,  // 150: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	110, // 151: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
-	110, // 152: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	110, // 153: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
-	108, // 154: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	116, // 155: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
-	10,  // 156: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	29,  // 157: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	122, // 158: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	33,  // 159: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	126, // 160: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
-	33,  // 161: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	133, // 162: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	95,  // 163: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	135, // 164: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	135, // 165: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	141, // 166: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	147, // 167: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	168, // [168:168] is the sub-list for method output_type
-	168, // [168:168] is the sub-list for method input_type
-	168, // [168:168] is the sub-list for extension type_name
-	168, // [168:168] is the sub-list for extension extendee
-	0,   // [0:168] is the sub-list for field type_name
+	137, // 113: netbank.journal.Command.put_waiting_notice:type_name -> netbank.journal.PutWaitingNotice
+	15,  // 114: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 115: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	17,  // 116: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
+	26,  // 117: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	2,   // 118: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	17,  // 119: netbank.journal.PutCustomer.line:type_name -> netbank.journal.ImportLine
+	1,   // 120: netbank.journal.PutCustomer.sign_in:type_name -> netbank.journal.SignInWay
+	20,  // 121: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
+	2,   // 122: netbank.journal.ImportHistory.person:type_name -> netbank.journal.Person
+	19,  // 123: netbank.journal.ImportHistory.fields:type_name -> netbank.journal.FieldRevision
+	10,  // 124: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
+	22,  // 125: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
+	24,  // 126: netbank.journal.ListWidenings.changes:type_name -> netbank.journal.ListedChange
+	3,   // 127: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
+	3,   // 128: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	3,   // 129: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	32,  // 130: netbank.journal.Accept.confirmation:type_name -> netbank.journal.Authorise
+	4,   // 131: netbank.journal.CheckBacklog.step:type_name -> netbank.journal.BacklogCheck
+	5,   // 132: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	6,   // 133: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	6,   // 134: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	3,   // 135: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	47,  // 136: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	3,   // 137: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	98,  // 138: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	3,   // 139: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
+	33,  // 140: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
+	7,   // 141: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	5,   // 142: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	8,   // 143: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	8,   // 144: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	9,   // 145: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	9,   // 146: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	90,  // 147: netbank.journal.MoveLine.lanes:type_name -> netbank.journal.MoveLane
+	95,  // 148: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	33,  // 149: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	33,  // 150: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	33,  // 151: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	110, // 152: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
+	110, // 153: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	110, // 154: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
+	108, // 155: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	116, // 156: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
+	10,  // 157: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	29,  // 158: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	122, // 159: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	33,  // 160: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	126, // 161: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
+	33,  // 162: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	133, // 163: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	95,  // 164: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	136, // 165: netbank.journal.Plan.notice:type_name -> netbank.journal.WaitingNotice
+	136, // 166: netbank.journal.PutWaitingNotice.notice:type_name -> netbank.journal.WaitingNotice
+	135, // 167: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	135, // 168: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	143, // 169: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	149, // 170: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	171, // [171:171] is the sub-list for method output_type
+	171, // [171:171] is the sub-list for method input_type
+	171, // [171:171] is the sub-list for extension type_name
+	171, // [171:171] is the sub-list for extension extendee
+	0,   // [0:171] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -14516,6 +14677,7 @@ func file_journal_proto_init() {
 		(*Command_CheckBacklog)(nil),
 		(*Command_ReleaseBacklog)(nil),
 		(*Command_EndUnbooked)(nil),
+		(*Command_PutWaitingNotice)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
 	file_journal_proto_msgTypes[78].OneofWrappers = []any{}
@@ -14527,7 +14689,7 @@ func file_journal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   138,
+			NumMessages:   140,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
