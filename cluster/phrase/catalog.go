@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"regexp"
 	"strings"
 	"sync"
 	"unicode"
@@ -58,10 +59,28 @@ func (all Entries) Lookup(key string, args map[string]*Phrase) (_ Entry, known b
 	return Entry{key, key}, false
 }
 
-// Fill puts the arguments into the text of an entry, each as show returns it.
+// countedNoun matches an argument, and the plural of what it counts.
+var countedNoun = regexp.MustCompile(`\{\w+\} (seat|worker|node|coordinator|replica|pod|slot|payment|customer|partner|mandate|passkey|sign-in|` +
+	`request|difference|rate|time|minute|hour|day|byte|character|field|command)s\b`)
+
+// singular puts what an argument counts into the singular.
+func singular(text, name string) string {
+	return countedNoun.ReplaceAllStringFunc(text, func(counted string) string {
+		if strings.HasPrefix(counted, "{"+name+"}") {
+			return strings.TrimSuffix(counted, "s")
+		}
+		return counted
+	})
+}
+
+// Fill puts the arguments into the text of an entry, each as show returns it. A noun that follows an argument of 1 is put into
+// the singular.
 func Fill(text string, args map[string]*Phrase, show func(*Phrase) string) string {
 	var pairs []string
 	for name, arg := range args {
+		if arg.String() == "1" {
+			text = singular(text, name)
+		}
 		value := show(arg)
 		pairs = append(pairs, "{"+name+"}", value, "{"+capital(name)+"}", capital(value))
 	}
