@@ -244,6 +244,9 @@ func (m *Monitor) Verdict() verdict.Verdict {
 func (m *Monitor) judged() verdict.Verdict {
 	switch age := time.Since(m.received); {
 	case m.leaderless():
+		if m.own.At.IsZero() {
+			m.own = m.last // so that trouble does not begin anew
+		}
 		m.own = verdict.Conclude(m.now(), []verdict.Finding{{Level: verdict.Failing, Cause: verdict.NoLeader, Nodes: []uint32{m.ID}}}, m.own)
 	case m.last.At.IsZero(), age > verdict.StaleAfter && m.last.LastMinute == nil:
 		// The leader may be too old to make verdicts. That cannot be once the cluster has statistics.

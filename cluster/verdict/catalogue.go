@@ -23,10 +23,18 @@ var (
 	forPasswords = translated{"Only password checks keep customers with bookBy in line. They need not wait for the core.", "带 bookBy 付款的客户仅因密码校验而排队，他们无需等待核心系统。"}
 
 	paidShare   = translated{"Of %d tries in the last %d s, %d ended in a payment.", "最近 %[2]d 秒内的 %[1]d 次尝试中，有 %[3]d 次付款成功。"}
+	paidOfAll   = translated{"%d of %d who came in the last minute or still wait.", "最近一分钟到达或仍在等待的 %[2]d 位客户中，%[1]d 位已付款。"}
 	waitingTime = translated{"Customers in line: %d. Longest wait for one who comes now: %s.", "%d 位客户正在排队。新到客户的最长等待时间：%s。"}
 	waitSeconds = translated{"about %d s", "约 %d 秒"}
 	waitMinutes = translated{"about %d min", "约 %d 分钟"}
 	waitUnknown = translated{"not known, because the line is new or stands still", "未知（队列刚刚形成或停止前进）"}
+
+	lastedFor  = translated{"for %s, since %s", "已持续 %s（自 %s 起）"}
+	troubleFor = translated{"trouble for %s, since %s", "异常已持续 %s（自 %s 起）"}
+	inSeconds  = translated{"%d s", "%d 秒"}
+	inMinutes  = translated{"%d min", "%d 分钟"}
+	inHours    = translated{"%d h", "%d 小时"}
+	inDays     = translated{"%d days", "%d 天"}
 
 	headlines = map[Level]translated{
 		Good:     {"Payments are getting through", "付款正常"},

@@ -51,7 +51,9 @@ func Judge(now time.Time, seconds []Second, facts Facts, previous Verdict) Verdi
 	}
 	j.noteAcceptance()
 	v := verdictOf(now, j.found, previous)
-	v.LastMinute = new(j.all.last(60, now).flow())
+	minute := j.all.last(60, now)
+	v.LastMinute = new(minute.flow())
+	v.Pending = Pending{Queued: minute.tail(1).sum(inQueue), Accepted: facts.Accepted, InDoubt: max(minute.sum(doubted), 0)}
 	v.Share = t.share()
 	if n := len(seconds); n > 0 && seconds[n-1].Line > 0 {
 		v.Line = &Line{Waiting: seconds[n-1].Line, WaitSeconds: int((facts.LineWait + time.Second - 1) / time.Second)}
@@ -115,6 +117,13 @@ func verdictOf(now time.Time, found []Finding, previous Verdict) Verdict {
 	}
 	if v.Level == previous.Level && v.Cause == previous.Cause {
 		v.Since = previous.Since
+	}
+	switch {
+	case v.Level == Good:
+	case previous.Level == Good, previous.At.IsZero():
+		v.TroubleSince = now
+	default:
+		v.TroubleSince = cmp.Or(previous.TroubleSince, previous.Since)
 	}
 	return v
 }

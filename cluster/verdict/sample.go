@@ -156,6 +156,7 @@ type Facts struct {
 	CutOff          []uint32      // nodes that cannot reach the core
 
 	Accepts        bool // confirmations with bookBy may join the backlog
+	Accepted       int  // payments in the backlog
 	BacklogProbing bool // accepted payments wait because the core fails, and are tried only singly
 
 	Reports map[uint32]*NodeReport // of the nodes that are not down

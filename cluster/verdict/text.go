@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 )
 
@@ -26,6 +27,7 @@ type Text struct {
 	NoHelp   string `json:"noHelp,omitempty"` // what would not help
 	Share    string `json:"share,omitempty"`  // how many of those who tried have paid; only of a Verdict that is not good
 	Wait     string `json:"wait,omitempty"`   // the waiting time; only of a Verdict, while there is a line
+	Paid     string `json:"paid,omitempty"`   // how many of those who came have paid; only of a Verdict that is not good
 }
 
 // translated is one text in all languages.
@@ -47,6 +49,9 @@ func (v Verdict) Text(l Language) Text {
 	if s := v.Share; s != nil && v.Level != Good {
 		text.Share = fmt.Sprintf(paidShare.in(l), s.Tried, s.Seconds, s.Paid)
 	}
+	if came := v.Came(); came > 0 && v.Level != Good {
+		text.Paid = fmt.Sprintf(paidOfAll.in(l), v.LastMinute.Settled, came)
+	}
 	if v.Line != nil {
 		text.Wait = fmt.Sprintf(waitingTime.in(l), v.Line.Waiting, v.Line.Wait(l))
 	}
@@ -63,6 +68,38 @@ func (v Verdict) Texts(l Language) (all []Text) {
 		all[0].NoHelp = v.Text(l).NoHelp
 	}
 	return all
+}
+
+// Lasted says for how long the bank has been well or in trouble, and since when, in the time zone of now. It is empty if that
+// is not known.
+func (v Verdict) Lasted(l Language, now time.Time) string {
+	began := cmp.Or(v.TroubleSince, v.Since).In(now.Location())
+	if began.IsZero() {
+		return ""
+	}
+	text := lastedFor
+	if !v.TroubleSince.IsZero() {
+		text = troubleFor
+	}
+	layout := "15:04"
+	if began.Format(time.DateOnly) != now.Format(time.DateOnly) {
+		layout = "2006-01-02 15:04"
+	}
+	return fmt.Sprintf(text.in(l), roundedDuration(now.Sub(began), l), began.Format(layout))
+}
+
+// roundedDuration rounds down to the largest unit of which there are at least two.
+func roundedDuration(d time.Duration, l Language) string {
+	const day = 24 * time.Hour
+	switch {
+	case d < 2*time.Minute:
+		return fmt.Sprintf(inSeconds.in(l), max(d/time.Second, 0)) // the reader's clock may be behind
+	case d < 2*time.Hour:
+		return fmt.Sprintf(inMinutes.in(l), d/time.Minute)
+	case d < 2*day:
+		return fmt.Sprintf(inHours.in(l), d/time.Hour)
+	}
+	return fmt.Sprintf(inDays.in(l), d/day)
 }
 
 // Wait returns the waiting time in words.

@@ -102,12 +102,17 @@ type Verdict struct {
 	Also    []Finding `json:"also,omitempty"` // the others, worst first
 	Since   time.Time `json:"since"`          // when level or cause last changed
 	At      time.Time `json:"at"`             // when it was made
+	// TroubleSince is when the verdict ceased to be good, whatever level and cause it has had since. It is zero while it is
+	// good, and from a leader of an earlier version.
+	TroubleSince time.Time `json:"troubleSince,omitzero"`
 	// LastMinute has the figures of the last 60 seconds; nil: there are none, as during an upgrade from a version
 	// without statistics.
 	LastMinute *Flow `json:"lastMinute,omitempty"`
 	// Share is what the level rests on; nil: nobody has tried lately, or there are no figures.
 	Share *Share `json:"share,omitempty"`
 	Line  *Line  `json:"line,omitempty"` // nil: nobody waits
+
+	Pending Pending `json:"pending,omitzero"`
 
 	judged *Verdict // as it was before Complete; nil: it is not completed
 }
@@ -118,6 +123,26 @@ type Share struct {
 	Tried   int `json:"tried"`
 	Paid    int `json:"paid"`
 	Seconds int `json:"seconds"`
+}
+
+// Pending counts the payments that are past the line, and have no outcome yet.
+type Pending struct {
+	Queued   int `json:"queued,omitempty"`   // confirmations that wait for a seat
+	Accepted int `json:"accepted,omitempty"` // in the backlog, to be booked later
+	InDoubt  int `json:"inDoubt,omitempty"`  // of the last 60 seconds
+}
+
+// Came returns how many came to pay: those whose payment has ended or was refused in the last minute, and all who still wait.
+// LastMinute.Settled of them have paid. It returns 0 without figures.
+func (v Verdict) Came() int {
+	if v.LastMinute == nil {
+		return 0
+	}
+	came := v.LastMinute.Ended() + v.LastMinute.Refused + v.Pending.Queued + v.Pending.Accepted + v.Pending.InDoubt
+	if v.Line != nil {
+		came += v.Line.Waiting
+	}
+	return came
 }
 
 // Line is the waiting line.
@@ -135,7 +160,7 @@ func (v Verdict) AsOf(now time.Time) Verdict {
 		return Verdict{Finding: Finding{Level: Unknown, Cause: Stale}, Since: now, At: now}
 	}
 	if age := now.Sub(v.At); age > StaleAfter {
-		return Verdict{Finding: Finding{Level: Unknown, Cause: Stale, Seconds: int(age.Seconds())}, Since: v.At.Add(StaleAfter), At: v.At}
+		return Verdict{Finding: Finding{Level: Unknown, Cause: Stale, Seconds: int(age.Seconds())}, Since: v.At.Add(StaleAfter), At: v.At, TroubleSince: v.TroubleSince}
 	}
 	return v
 }

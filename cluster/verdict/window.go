@@ -88,6 +88,7 @@ func faults(s *Second) int       { return s.Failed - s.ByOperator }
 func doubted(s *Second) int      { return s.Doubted }
 func timed(s *Second) int        { return s.Timed }
 func slow(s *Second) int         { return s.Slow }
+func inQueue(s *Second) int      { return s.Queue }
 func refusedQueue(s *Second) int { return s.RefusedQueue }
 
 // unpaid counts a payment when it fails or comes into doubt. If a doubt ends as a failure, it is not counted again.
