@@ -1535,6 +1535,7 @@ components:
             totp: {type: string, description: "The seed of the new authenticator, in base32."}
         effectPhrases: {$ref: "#/components/schemas/Phrases"}
         token: {type: string, description: "The join token or the personal token, a secret; one line."}
+        noEffect: {type: boolean, description: "The act changes nothing, or nothing that customers would notice at present. effect says why."}
         waits: {type: boolean, description: "The effect comes only when a second operator approves."}
         request: {type: integer, minimum: 1, description: "The number of the request that waits."}
         expires: {type: string, format: date-time}
@@ -2792,6 +2793,15 @@ components:
         accepts: {type: boolean, description: "Payments with bookBy are accepted although the core fails. With sign-in-storm: only password checks keep their customers in line."}
         also: {type: array, items: {$ref: '#/components/schemas/Finding'}, description: "Further findings."}
         since: {type: string, format: date-time, description: "When level or cause last changed."}
+        troubleSince: {type: string, format: date-time, description: "When the verdict ceased to be good, whatever level and cause it has had since. Missing while payments are well."}
+        pending:
+          description: Payments that are past the line, and have no outcome yet. With those that have ended or were refused in lastMinute, and with line, they are all who came.
+          type: object
+          additionalProperties: false
+          properties:
+            queued: {type: integer, description: "Confirmations that wait for a seat."}
+            accepted: {type: integer, description: "In the backlog, to be booked later."}
+            inDoubt: {type: integer, description: "Of the last 60 seconds."}
         at: {type: string, format: date-time, description: "When the verdict was made. After 5 seconds its level is unknown."}
         lastMinute: {$ref: '#/components/schemas/Flow'}
         share:
@@ -2822,6 +2832,7 @@ components:
             noHelp: {type: string, description: "What would not help."}
             share: {type: string, description: "share in words, unless the level is good."}
             wait: {type: string, description: "line in words."}
+            paid: {type: string, description: "How many of all who came have paid, unless the level is good."}
     Flow:
       type: object
       additionalProperties: false

@@ -134,7 +134,21 @@ func (p *port) plan(a *action, dry bool) (*Change, error) {
 	if err != nil && (dry || a.concurrent || leading(members) || members.Alone) {
 		return nil, err
 	}
-	return &Change{Verb: a.name, DryRun: dry, Effect: append([]string{}, phrase.Texts(effect)...), EffectPhrases: effect}, nil
+	return &Change{
+		Verb: a.name, DryRun: dry, Effect: append([]string{}, phrase.Texts(effect)...), EffectPhrases: effect,
+		NoEffect: slices.ContainsFunc(effect, saysNoEffect),
+	}, nil
+}
+
+// noEffectKeys are the sentences by which a preview says that its whole act changes nothing.
+var noEffectKeys = []string{
+	"effect.target-same", "effect.ceiling-same", "effect.capacity-binds", "effect.policy-same", "effect.settings-same",
+	"effect.has-vote", "effect.drained-already", "effect.not-drained", "effect.leads-already", "effect.rotating",
+	"effect.import-allowed", "effect.revoked-already", "effect.webhooks-on-already", "effect.not-blocked", "effect.not-locked",
+}
+
+func saysNoEffect(sentence *phrase.Phrase) bool {
+	return slices.ContainsFunc(noEffectKeys, sentence.Is)
 }
 
 // errBusy refuses a change while another one is under way.

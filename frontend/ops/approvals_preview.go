@@ -35,6 +35,10 @@ func (p *port) previewApproval(r *http.Request, q *journal.Request) (effect sent
 		if p.Levers != nil {
 			effect = p.approvePolicy(body.PutPolicy)
 		}
+	case *command.Command_ApproveWish:
+		if p.Levers != nil && journal.Lever(body.ApproveWish.Lever) == journal.LeverLevel {
+			effect = p.capacityBinds(p.Levers.Wishes().Level.Pending.Value)
+		}
 	case *command.Command_ApprovePlan:
 		if p.Plans != nil && p.Levers != nil {
 			effect = p.effectOf(&p.Plans.Schedule().Pending.Plan)

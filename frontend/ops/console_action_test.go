@@ -96,7 +96,7 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 				t.Errorf("%s shows the key of a message: %s", action, found)
 			}
 		}
-		if b.confirm(reason).shows(200, english); !regexp.MustCompile(`Done\.|The target is set|The request waits`).MatchString(b.text()) {
+		if b.confirm(reason).shows(200, english); !regexp.MustCompile(`Done[.,]|The target is set|The request waits`).MatchString(b.text()) {
 			t.Fatalf("%s: %s", action, b.text())
 		}
 		command := html.UnescapeString(regexp.MustCompile(`id="command"[^>]*>([^<]*)<`).FindStringSubmatch(b.page)[1])
@@ -106,6 +106,8 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 	f(a.ann, "scale-in?fewer=2&approval=yes", "it's over", "After approval Workers 5 3", "复核通过后 工作节点数 5 3")
 	f(a.bob, "approve-scale?setting=workers", "agreed", "Workers 5 3", `申请人：certificate "ann"；原因：it's over`)
 	f(a.ann, "level?level=reserve&for=30m", "双十一", "normal (at most 64 seats) reserve (at most 96 seats)", "常规（并发上限 64） 备用（并发上限 96）")
+	f(a.ann, "capacity?capacity=1", "load test", "Stated capacity none: it is measured 1 payment a second", "声明的处理能力 未声明，自动测量 每秒 1 笔")
+	f(a.ann, "longest-wait?wait=300", "sale", "Longest wait allowed no limit 300 s", "排队等待上限 不设上限 300 秒")
 	f(a.ann, "close-class?class=inquiry", "--slow core", "Balance inquiries open closed", "余额查询 开放 已关闭")
 	f(a.ann, "open-class?class=inquiry", "<b>$HOME</b> `x` \"y\"", "Balance inquiries closed open", "余额查询 已关闭 开放")
 	f(a.ann, "activate-plan?plan=maintenance&for=1h&approval=yes", "core", "Confirmations of payments open closed", "付款确认 开放 已关闭")
@@ -165,6 +167,8 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 workers-proposed ann : it's over
 workers ann bob: it's over
 level ann : 双十一
+policy ann : load test
+policy ann : sale
 policy ann : --slow core
 policy ann : <b>$HOME</b> `+"`x`"+` y
 plan-proposed ann : core

@@ -98,6 +98,7 @@ func TestBanner_HasAButtonOnlyIfItWouldChangeSomething(t *testing.T) {
 	}
 	f(verdict.Finding{Cause: verdict.CoreUnreachable}, "")
 	f(verdict.Finding{Cause: verdict.AtCapacity}, "")
+	f(verdict.Finding{Cause: verdict.AtCapacity, Name: verdict.ByCapacity}, "/actions/capacity")
 	f(verdict.Finding{Cause: verdict.AtCeiling, Name: verdict.ByRestart}, "")
 	f(verdict.Finding{Cause: verdict.AtCeiling, Name: verdict.ByReserve}, "/actions/level?level=reserve")
 	f(verdict.Finding{Cause: verdict.InDoubt}, "/doubts")
@@ -146,9 +147,13 @@ func TestNow_ACalmBankNamesOnlyABottleneckThatWorkersWouldEase(t *testing.T) {
 func TestNow_FiguresAgreeWithTheVerdict(t *testing.T) {
 	b, m := &fakeBank{}, monitorOf(verdict.Finding{Level: verdict.Degraded, Cause: verdict.AtCapacity})
 	b.status.Role, b.status.Line.On, b.status.Line.Closed, b.status.Line.Waiting, b.status.Line.Room.There = "leader", true, true, 4321, 4321
-	m.now.Share, m.now.Line = &verdict.Share{Tried: 60, Paid: 20, Seconds: 20}, &verdict.Line{Waiting: 40, WaitSeconds: 40}
+	m.now.Share = &verdict.Share{Tried: 20, Paid: 20, Seconds: 5}
+	m.now.Line = &verdict.Line{Waiting: 40, WaitSeconds: 40}
+	m.now.LastMinute = &verdict.Flow{Settled: 20, Refused: 10}
+	m.now.Pending = verdict.Pending{Queued: 3, Accepted: 7}
 	saysAll(t, send(monitoredPort(t, b, m), "GET", "/", "", "").Body.String(),
-		"Paid, last 20 s</dt><dd>33.3%<small>20 of 60 who tried<", "!100%", "40<small>wait about 40 s", "in line: 40 people", "!4,321")
+		"Paid</dt><dd>25%<small>20 of 80 who came<", "Accepted</dt><dd>7<small>not paid yet", "Queue of confirmations</dt><dd>3 people",
+		"!100%", "40<small>wait about 40 s", "in line: 40 people", "!4,321")
 }
 
 func TestCluster_ShowsTheLoadOfEachNode(t *testing.T) {

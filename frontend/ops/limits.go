@@ -183,6 +183,9 @@ func (v *limitsView) preview(set *command.SetBankLimits) (effect sentences, _ er
 				"limit", phrase.Word("word.limit", kind.String()), "after", limitText(s.after, currency), "before", limitText(s.before, currency)))
 		}
 	}
+	if slices.Equal(next, v.set) {
+		effect = append(effect, phrase.New("effect.settings-same"))
+	}
 	return append(effect, v.reach(set, reached, v.set.RaisedBy(next))...), nil
 }
 

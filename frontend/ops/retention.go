@@ -102,6 +102,9 @@ func previewRetention(before, after *Retention) (sentences, error) {
 	if after.Full() && after.StoredMax < before.StoredMax {
 		return nil, errBoundTooLow(after)
 	}
+	if *after == *before {
+		return sentences{phrase.New("effect.settings-same")}, nil
+	}
 	effect := sentences{
 		phrase.New("effect.retention", "payments", after.PaymentDays, "paymentsnow", before.PaymentDays,
 			"receipts", after.ReceiptDays, "receiptsnow", before.ReceiptDays),

@@ -36,6 +36,9 @@ const (
 	LeaveWarnFor = 30 * time.Minute
 )
 
+// seatsScarceFrom is the part of a ceiling from which on it may hold payments back, as in the verdict at-ceiling.
+const seatsScarceFrom = 0.75
+
 // Levers are the settings that operators change at runtime: the number of workers, the level of the core limit, and the
 // admission policy. A wish is the target that an operator has set for a setting. Implementations are safe for
 // concurrent use.
@@ -310,8 +313,12 @@ func (p *port) approveTarget(w http.ResponseWriter, r *http.Request) {
 			if pending.Until > 0 {
 				until = phrase.New("target.until", "time", timeOf(pending.Until))
 			}
-			return append(elsewhere(m), phrase.New("effect.target-approved", "operator", pending.Operator,
-				"target", targetText(lever, pending.Value), "until", until, "reason", pending.Reason)), nil
+			effect := append(elsewhere(m), phrase.New("effect.target-approved", "operator", pending.Operator,
+				"target", targetText(lever, pending.Value), "until", until, "reason", pending.Reason))
+			if lever == journal.LeverLevel {
+				effect = append(effect, p.capacityBinds(pending.Value)...)
+			}
+			return effect, nil
 		},
 		do: func(context.Context, *Change) error {
 			verdict, err := p.Levers.Move(&journal.Command{Body: &command.Command_ApproveWish{ApproveWish: &command.ApproveWish{Lever: command.Lever(lever), Number: in.Number, Operator: caller(r)}}})
@@ -338,7 +345,7 @@ func (p *port) previewTarget(r *http.Request, m *Members, lever journal.Lever, i
 	}
 	now, preview := &s.Workers, previewWorkers
 	if lever == journal.LeverLevel {
-		now, preview = &s.Level, previewLevel
+		now, preview = &s.Level, p.previewLevel
 	}
 	if in.Fence != now.Fence {
 		return nil, staleTarget(lever, p.Levers.Wishes().Of(lever))
@@ -455,17 +462,52 @@ func previewWorkers(s *Scale, n uint32) (sentences, error) {
 	return effect, nil
 }
 
-func previewLevel(s *Scale, level uint32) (sentences, error) {
+func (p *port) previewLevel(s *Scale, level uint32) (sentences, error) {
 	now := s.Level.Value
 	effect := sentences{phrase.New("effect.level", "n", s.Ceilings[level], "level", phrase.Word("word.level", LevelName(level)),
 		"before", s.Ceilings[now], "old", phrase.Word("word.level", LevelName(now)))}
+	if keepsCeiling(s, level) {
+		effect = sentences{phrase.New("effect.ceiling-same", "n", s.Ceilings[level])}
+	}
 	if level > 0 && s.Ceilings[level] == s.Ceilings[0] {
 		effect = append(effect, phrase.New("capital", "text", phrase.New("effect.no-reserve")))
+	}
+	if binds := p.capacityBinds(level); binds != nil {
+		return append(effect, binds...), nil
 	}
 	if s.Ceilings[level] > s.Ceilings[now] {
 		effect = append(effect, phrase.New("effect.level-slower"))
 	}
 	return effect, nil
+}
+
+// keepsCeiling reports whether a level has the ceiling in force, and that would not have changed by itself either.
+func keepsCeiling(s *Scale, level uint32) bool {
+	l := &s.Level
+	temporary := l.Wish != nil && l.Wish.Until != nil
+	mayChange := temporary || l.Floor > 0 || l.Pending != nil
+	return !mayChange && s.Ceilings[level] == s.Ceilings[l.Value]
+}
+
+// capacityBinds says that the seats which a level adds would stay empty, because the line admits customers only for the stated
+// capacity; nil: they may be used, or the level is lowered.
+func (p *port) capacityBinds(level uint32) sentences {
+	now := p.Levers.Wishes().Level.Effective().Now.Value
+	if level == journal.LevelNormal || level < now {
+		return nil
+	}
+	s, _, ok := p.statuses.call(func() nodeStatus { return p.statusOf(p.Bank.Status()) })
+	bounds := &s.seatBounds
+	needKnown := bounds.Latency > 0 || bounds.Derived
+	if !ok || s.Line == nil || bounds.Stated == 0 || !needKnown {
+		return nil
+	}
+	// Debits pass the line, and a slow core holds its seats for longer, so more may be in use than the capacity needs.
+	needed := max(float64(bounds.Stated)*bounds.Latency.Seconds(), float64(s.Seats))
+	if needed >= seatsScarceFrom*float64(bounds.Ceilings[min(now, level-1)]) {
+		return nil
+	}
+	return sentences{phrase.New("effect.capacity-binds", "n", bounds.Stated)}
 }
 
 // targetText describes a setting's target.

@@ -26,6 +26,8 @@ type nodeStatus struct {
 	settingsNotes  sentences      // Config.SafeguardsOff
 	electing       bool           // calls wait for the next leader
 	accepts        bool           // confirmations with bookBy may join the backlog
+
+	seatBounds cluster.SeatsStatus
 }
 
 // lineOf converts the state of the line; nil: there is no line.
@@ -195,6 +197,7 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 	out.Line = p.lineOf(&s)
 	out.Backlog = p.backlogOf(&s.Backlog)
 	out.accepts = s.Line.Accepts
+	out.seatBounds = s.Seats
 	for c := range gate.Class(gate.Classes) {
 		line := ClassStatus{Class: c.String(), Queued: s.Gate.QueuedBy[c], Inside: s.Gate.TakenBy[c], WaitMillis: int(s.Gate.Wait[c].Milliseconds())}
 		if refusal, refused := p.Bank.Refused(c); refused {

@@ -219,6 +219,9 @@ func (c *changeCommand) change(t *terminal, path string, body any, after func(*o
 			return err
 		}
 	}
+	if done.NoEffect && !done.Waits {
+		return said.printChange(c.JSON, &done, "Done, but it has no effect.")
+	}
 	if !c.Yes && !c.JSON {
 		if done.Request == 0 {
 			done.Effect = nil // shown before the question

@@ -60,6 +60,7 @@ func (c *nodeDrain) Run(t *terminal) error {
 			if !c.Force { // the wait succeeds only once the risk to the quorum is over
 				dropWarnings(done)
 			}
+			done.NoEffect = false // the wait is of use also if the node was drained before
 			return c.await(t, time.Now())
 		}
 	}

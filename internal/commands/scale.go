@@ -102,7 +102,7 @@ func (c *scaleOut) Run(t *terminal) error {
 			to = now + c.More
 		}
 		if to < now {
-			return 0, usage("--to is %d, but the target is already %d workers; 'netbank scale in' removes workers", to, now)
+			return 0, usage("--to is %d, but the target is already %s; 'netbank scale in' removes workers", to, plural(now, "worker"))
 		}
 		return to, nil
 	})
@@ -137,7 +137,8 @@ func (c *scaleIn) Run(t *terminal) error {
 		case c.Fewer > 0:
 			to = now - c.Fewer
 		case to == now && now > 0:
-			fmt.Fprintf(t.err, "The target of %d workers was set without --for and stays. To remove them: `netbank scale in --to 0 --reason \"the sale is over\"`\n", now)
+			fmt.Fprintf(t.err, "The target of %s was set without --for and stays. To remove them: `netbank scale in --to 0 --reason \"the sale is over\"`\n",
+				plural(now, "worker"))
 		}
 		if to > now || to < 0 {
 			return 0, usage("this would make the target %d workers; it is %d now, and 'netbank scale in' can set 0 to %d", to, now, now)
@@ -226,8 +227,8 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 			if p := &s.Provider; p.Problem != "" {
 				// It is never reset, because a worker that is started again hides the problem for a moment.
 				if firstProblem = cmp.Or(firstProblem, time.Now()); time.Since(firstProblem) >= problemFor {
-					return &exit.Error{Code: exitNotNow, Err: fmt.Errorf("the target of %d workers is not reached; netbank keeps trying, so do not repeat the command: %s; %s",
-						f.to, p.Problem, p.Remedy)}
+					return &exit.Error{Code: exitNotNow, Err: fmt.Errorf("the target of %s is not reached; netbank keeps trying, so do not repeat the command: %s; %s",
+						plural(f.to, "worker"), p.Problem, p.Remedy)}
 				}
 			}
 			if !f.unreached(&s) || unusedSince.IsZero() {
@@ -436,7 +437,7 @@ func (t *terminal) printScale(s *ops.Scale, asked *operator) {
 	}
 	wish("workers", fmt.Sprint(s.Workers.Value), &s.Workers, fmt.Sprint(s.Workers.Base))
 	level := s.Level.Value
-	wish("level", fmt.Sprintf("%s: at most %d seats", ops.LevelName(level), s.Ceilings[min(level, 2)]), &s.Level, ops.LevelName(s.Level.Base))
+	wish("level", fmt.Sprintf("%s: at most %s", ops.LevelName(level), plural(s.Ceilings[min(level, 2)], "seat")), &s.Level, ops.LevelName(s.Level.Base))
 	p := &s.Provider
 	switch {
 	case p.Name == "":

@@ -43,7 +43,7 @@ func TestStatusExitsByTheVerdictOnlyWithCheck(t *testing.T) {
 		}
 	}
 	f(judged(verdict.Good, verdict.None), 0, "Payments are getting through.\n", "120 offered, 50 settled, 0 declined, 0 failed, 70 refused")
-	f(judged(verdict.Degraded, verdict.AtCapacity), 1, "degraded (at-capacity)", "Of 950 tries in the last 5 s, 50 ended", "about 90 s")
+	f(judged(verdict.Degraded, verdict.AtCapacity), 1, "degraded (at-capacity)", "50 of 1020 who came", "about 90 s")
 	rush := judged(verdict.Good, verdict.None)
 	rush.Role, rush.Classes = "leader", []ops.ClassStatus{{Class: "confirm", Queued: 30, WaitMillis: 1500}, {Class: "express", Queued: 7}}
 	f(rush, 0, "queue     30 confirmations wait for a seat, for about 1.5 s\n")

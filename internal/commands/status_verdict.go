@@ -1,9 +1,11 @@
 package commands
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
@@ -85,7 +87,8 @@ func (t *terminal) printVerdict(v *ops.Status, asked *operator) {
 }
 
 func (t *terminal) printFinding(text verdict.Text) {
-	for _, line := range [][2]string{{"paid:", text.Share}, {"wait:", text.Wait}, {"cause:", text.Cause}, {"remedy:", text.Remedy}, {"no help:", text.NoHelp}} {
+	paid := cmp.Or(text.Paid, text.Share) // an earlier version has only the latter
+	for _, line := range [][2]string{{"paid:", paid}, {"wait:", text.Wait}, {"cause:", text.Cause}, {"remedy:", text.Remedy}, {"no help:", text.NoHelp}} {
 		if line[1] != "" {
 			t.say("  %-11s %s", line[0], line[1])
 		}
@@ -94,7 +97,7 @@ func (t *terminal) printFinding(text verdict.Text) {
 
 // printFigures prints the level and the last minute.
 func (t *terminal) printFigures(h *ops.Health) {
-	t.say("verdict   %s since %s", levelAndCause(h), local(h.Since))
+	t.say("verdict   %s, %s", levelAndCause(h), h.Lasted(verdict.English, time.Now()))
 	switch {
 	case h.LastMinute != nil:
 		t.say("last 60 s %s", flowText(h.LastMinute))

@@ -22,6 +22,8 @@ type Change struct {
 	// Waits says that the effect comes only when a second operator approves. Request is the number to approve; 0 in a dry run.
 	Waits   bool   `json:"waits,omitempty"`
 	Request uint64 `json:"request,omitempty"`
+	// NoEffect says that the act changes nothing, or nothing that customers would notice at present. Effect says why.
+	NoEffect bool `json:"noEffect,omitempty"`
 }
 
 // Say adds a sentence to the effect.

@@ -119,6 +119,7 @@ type actionView struct {
 	Changes  []changeView
 	Warnings []template.HTML
 	Waits    bool
+	NoEffect bool
 	Effect   []*phrase.Phrase // as the API says it
 	Command  string
 	Recovery *api.Recovery
@@ -171,6 +172,7 @@ func (v *actionView) describe(l locale, plan *actionPlan, reason string) {
 	if v.Waits, v.Reason = plan.waits || plan.foreseen.Waits, reason; reason == "" {
 		reason = "…"
 	}
+	v.NoEffect = plan.foreseen.NoEffect
 	v.Command = plan.commandLine(reason)
 }
 

@@ -21,7 +21,7 @@ type fieldKind string
 const (
 	fieldHidden   fieldKind = "hidden" // comes from the button's address, such as the number of a node
 	fieldText     fieldKind = "text"
-	fieldNumber   fieldKind = "number" // a whole number from 1
+	fieldNumber   fieldKind = "number" // a whole number from 1, or from 0 if the field has zero
 	fieldSelect   fieldKind = "select"
 	fieldRadio    fieldKind = "radio"
 	fieldCheckbox fieldKind = "checkbox" // empty if it is not ticked
@@ -35,6 +35,7 @@ type field struct {
 	choices  []string
 	initial  string
 	optional bool                 // a checkbox always is
+	zero     bool                 // the number may be 0
 	most     func(*api.Scale) int // the highest number that the form offers; nil: any
 }
 
@@ -52,6 +53,14 @@ func valuesOf(fields []field, query url.Values) url.Values {
 // numberMax keeps sums of a field's value and a setting within 32 bits. The API has the real limits.
 const numberMax = 1_000_000_000
 
+// least returns the lowest value of a fieldNumber.
+func (f *field) least() int {
+	if f.zero {
+		return 0
+	}
+	return 1
+}
+
 // check returns what is wrong with a value; nil: nothing.
 func (f *field) check(value string) localized {
 	label := localized(func(l locale) string { return l.word("field", f.name) })
@@ -62,8 +71,8 @@ func (f *field) check(value string) localized {
 		return localize("actions.missing", "field", label)
 	case utf8.RuneCountInString(value) > fieldRunesMax, !utf8.ValidString(value), strings.ContainsFunc(value, unicode.IsControl):
 		return localize("actions.bad-text", "field", label, "max", fieldRunesMax)
-	case f.kind == fieldNumber && (err != nil || n < 1 || n > numberMax):
-		return localize("actions.bad-number", "field", label, "value", value, "max", numberMax)
+	case f.kind == fieldNumber && (err != nil || n < f.least() || n > numberMax):
+		return localize("actions.bad-number", "field", label, "value", value, "min", f.least(), "max", numberMax)
 	case f.choices != nil && !slices.Contains(f.choices, value):
 		return localize("actions.bad-choice", "field", label, "value", value, "choices", strings.Join(f.choices, ", "))
 	}
@@ -80,13 +89,14 @@ type fieldView struct {
 	Name, Kind, Label, Hint, Value string
 	Required                       bool
 	Choices                        []choiceView
+	Min                            int // of a number
 	Max                            int // of a number; 0: none
 }
 
 type choiceView struct{ Value, Label string }
 
 func (f *field) view(l locale, value string) fieldView {
-	v := fieldView{Name: f.name, Kind: string(f.kind), Label: l.word("field", f.name), Value: value, Required: !f.optional}
+	v := fieldView{Name: f.name, Kind: string(f.kind), Label: l.word("field", f.name), Value: value, Required: !f.optional, Min: f.least()}
 	if hint := "field." + f.name + ".hint"; l.has(hint) {
 		v.Hint = l.text(hint)
 	}

@@ -148,10 +148,65 @@ func planClass(closed bool) func(*actionInput) (*actionPlan, *api.Problem) {
 			next, plan.command[2] = append(next, class), "--close"
 		}
 		plan.body = func(reason string) any {
-			return api.PolicyRequest{Fence: now.Version, Shares: now.Shares, Weights: now.Weights, Seats: now.Seats, Closed: next, Reason: reason}
+			request := keepPolicy(&now, reason)
+			request.Closed = next
+			return request
 		}
 		return plan, nil
 	}
+}
+
+// keepPolicy returns the request that leaves a policy as it is.
+func keepPolicy(now *api.Policy, reason string) api.PolicyRequest {
+	return api.PolicyRequest{Fence: now.Version, Shares: now.Shares, Weights: now.Weights, Seats: now.Seats, Closed: now.Closed, Reason: reason}
+}
+
+func capacityText(perSecond int) localized {
+	if perSecond == 0 {
+		return localize("scale.capacity.measured")
+	}
+	return localize("scale.capacity.stated", "n", perSecond)
+}
+
+func longestWaitText(seconds int) localized {
+	if seconds == 0 {
+		return localize("scale.wait.any")
+	}
+	return localize("now.wait-seconds", "n", seconds)
+}
+
+func planCapacity(in *actionInput) (*actionPlan, *api.Problem) {
+	var now api.Policy
+	if wrong := in.get("/api/v1/policy", &now); wrong != nil {
+		return nil, wrong
+	}
+	perSecond := int(in.number("capacity"))
+	return &actionPlan{
+		path: "/api/v1/policy", command: []string{"policy", "set", "--core-capacity", strconv.Itoa(perSecond)},
+		changes: []beforeAfter{{localize("scale.capacity"), capacityText(now.CoreCapacity), capacityText(perSecond)}},
+		body: func(reason string) any {
+			request := keepPolicy(&now, reason)
+			request.CoreCapacity = &perSecond
+			return request
+		},
+	}, nil
+}
+
+func planLongestWait(in *actionInput) (*actionPlan, *api.Problem) {
+	var now api.Policy
+	if wrong := in.get("/api/v1/policy", &now); wrong != nil {
+		return nil, wrong
+	}
+	seconds := int(in.number("wait"))
+	return &actionPlan{
+		path: "/api/v1/policy", command: []string{"policy", "set", "--line-wait-max", fmt.Sprintf("%ds", seconds)},
+		changes: []beforeAfter{{localize("now.wait-max"), longestWaitText(now.LineWaitMaxSeconds), longestWaitText(seconds)}},
+		body: func(reason string) any {
+			request := keepPolicy(&now, reason)
+			request.LineWaitMaxSeconds = &seconds
+			return request
+		},
+	}, nil
 }
 
 // planDrain drains or undrains a node.

@@ -15,6 +15,8 @@ var actions = []action{
 		fields: []field{{name: "level", kind: fieldRadio, choices: api.Levels[:]}, durationField("2h"), approvalField},
 	},
 	{name: "approve-scale", page: "/scale", plan: planApproveScale, fields: []field{{name: "setting", kind: fieldHidden, choices: []string{"workers", "level"}}}},
+	{name: "capacity", page: "/scale", plan: planCapacity, fields: []field{{name: "capacity", kind: fieldNumber, zero: true}}},
+	{name: "longest-wait", page: "/scale", plan: planLongestWait, fields: []field{{name: "wait", kind: fieldNumber, zero: true}}},
 	{name: "close-class", page: "/scale", plan: planClass(true), fields: []field{classField}, danger: true},
 	{name: "open-class", page: "/scale", plan: planClass(false), fields: []field{classField}},
 	{name: "activate-plan", page: "/plans", plan: planActivate, fields: activateFields},

@@ -20,7 +20,7 @@ type banner struct {
 	Title           string // the headline as plain text
 	Headline, Cause template.HTML
 	Button          *link     // nil: nothing that the console can change would help
-	Since           time.Time // zero: not known
+	Lasted          string    // for how long, and since when; empty: not known
 	AsOf            time.Time // zero: the page is live
 	Advises         bool      // it links to the advice on Now
 }
@@ -56,7 +56,7 @@ func (p *Console) bannerOf(l locale, s *ownStatus) *banner {
 	text := v.Finding.Text(verdict.Language(l.language))
 	b := &banner{
 		Level: v.Level, Title: strings.ReplaceAll(text.Headline, "`", ""), Headline: sentenceHTML(text.Headline), Cause: sentenceHTML(text.Cause),
-		Button: p.buttonFor(l, s, v.Finding), Since: v.Since, Advises: text.Remedy != "",
+		Button: p.buttonFor(l, s, v.Finding), Lasted: v.Lasted(verdict.Language(l.language), time.Now().In(l.zone)), Advises: text.Remedy != "",
 	}
 	if len(health.With(s.Conditions, health.Warning)) > 0 {
 		b.Advises = true
@@ -103,7 +103,10 @@ func (p *Console) buttonFor(l locale, s *ownStatus, f verdict.Finding) *link {
 		if p.canScaleOut() {
 			return &link{Href: "/actions/scale-out", Text: l.text("action.scale-out")}
 		}
-	case verdict.AtCeiling:
+	case verdict.AtCeiling, verdict.AtCapacity:
+		if f.Name == verdict.ByCapacity {
+			return &link{Href: "/actions/capacity", Text: l.text("action.capacity")}
+		}
 		if slices.Contains(api.Levels[:], f.Name) {
 			return &link{Href: "/actions/level?level=" + f.Name, Text: l.text("banner.raise-level")}
 		}

@@ -203,6 +203,7 @@ func (l locale) functions() template.FuncMap {
 		"t": l.html, "text": l.text, "word": l.word, "phrase": l.phrase, "time": l.time,
 		"language": func() string { return l.language },
 		"date":     func(at time.Time) string { return at.In(l.zone).Format(time.DateOnly) },
+		"clock":    func(at time.Time) string { return at.In(l.zone).Format(time.TimeOnly) },
 		"usage":    api.UsageOf, "pace": api.PaceOf, "accuracy": api.AccuracyOf, "limitAdvice": api.LimitAdviceOf,
 		"withoutNames": withoutNames, "sentence": sentenceHTML,
 		"zone":    l.zoneName,

@@ -124,10 +124,10 @@ func (v *nowView) Figures() []figure {
 	return all
 }
 
-// Paid returns the share on which the verdict rests. A rate of the last minute would leave out those who wait, and contradict it.
+// Paid returns the share of those who came that have paid.
 func (v *nowView) Paid() string {
-	if s := v.Whole.Share; s != nil {
-		return percentText(float64(s.Paid) / float64(s.Tried))
+	if came := v.Whole.Came(); came > 0 {
+		return percentText(float64(v.Whole.LastMinute.Settled) / float64(came))
 	}
 	return noValue
 }

@@ -10,15 +10,16 @@ import (
 )
 
 func TestOnlyAPerfectShareIs100Percent(t *testing.T) {
-	f := func(share *verdict.Share, want string) {
+	f := func(minute *verdict.Flow, want string) {
 		t.Helper()
-		if got := (&nowView{Whole: verdict.Verdict{Share: share}}).Paid(); got != want {
-			t.Errorf("%+v: %s, want %s", share, got, want)
+		if got := (&nowView{Whole: verdict.Verdict{LastMinute: minute}}).Paid(); got != want {
+			t.Errorf("%+v: %s, want %s", minute, got, want)
 		}
 	}
 	f(nil, noValue)
-	f(&verdict.Share{Paid: 50, Tried: 120}, "41.6%")
-	f(&verdict.Share{Paid: 99_999, Tried: 100_000}, "99.9%")
+	f(&verdict.Flow{}, noValue)
+	f(&verdict.Flow{Settled: 50, Refused: 70}, "41.6%")
+	f(&verdict.Flow{Settled: 99_999, Failed: 1}, "99.9%")
 }
 
 func TestTablesJoinSamples(t *testing.T) {

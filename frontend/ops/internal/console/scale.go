@@ -23,6 +23,10 @@ type scaleView struct {
 	ScaleOut       string // where the button leads; empty: there is none
 	Fewer          uint32 // workers to remove, to begin with: those of a temporary change
 	Classes        []classView
+
+	Policy      *api.Policy // nil: not known
+	Capacity    string      // of Policy, in words
+	LongestWait string      // of Policy, in words
 }
 
 type settingView struct {
@@ -56,6 +60,9 @@ func (p *Console) scalePage(w http.ResponseWriter, r *http.Request) {
 		if h := s.Health; h != nil {
 			v.NoHelp = h.Verdict.Text(verdict.Language(l.language)).NoHelp
 		}
+		v.Policy = &policy
+		v.Capacity = capacityText(policy.CoreCapacity)(l)
+		v.LongestWait = longestWaitText(policy.LineWaitMaxSeconds)(l)
 		v.Left = workersLeft(&s)
 		if v.Left > 0 {
 			v.ScaleOut = who.wayTo("/actions/scale-out")
