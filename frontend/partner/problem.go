@@ -137,14 +137,10 @@ func (a *API) problemDetail(ctx *fasthttp.RequestCtx, kind *problemKind, detail 
 	b = append(b, `,"code":"`...)
 	b = append(b, kind.code...)
 	reference := edge.Reference(ctx)
-	if reason := kind.reason; reason != "" {
+	a.rememberProblem(ctx, reference, kind)
+	if kind.reason != "" {
 		b = append(b, `","reason":"`...)
-		b = append(b, reason...)
-		about := Answer{Code: reason, At: ctx.Time().UTC()}
-		if reason != codeError { // the fault may lie in what finds the caller
-			about.Partner = a.callerOf(ctx)
-		}
-		a.answers.Add(reference, about)
+		b = append(b, kind.reason...)
 	}
 	b = append(b, `","detail":`...)
 	b = appendJSON(b, detail)
