@@ -173,7 +173,10 @@ func (c *Pages) explain(e *Explanation, id journal.PaymentID) (bool, error) {
 		if c.Bank.LockedOut(p.Partner) {
 			e.Tell = c.translations(p.Kind, "merchant-out", "merchant-out-text")
 		} else if c.isQueued(&p) {
-			e.Uncertain, e.Tell = true, c.translations(p.Kind, "queued", "queued-text")
+			e.Uncertain = true
+			e.Tell = c.translations(p.Kind, "queued", "queued-text")
+		} else if e.Stale && p.Kind == journal.KindRedirect { // invariant RefusedMeansNotCharged
+			e.Tell = c.translations(p.Kind, "doubt", "doubt-text")
 		}
 		return true, nil
 	}

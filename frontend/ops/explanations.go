@@ -45,8 +45,14 @@ func meaningOf(c *Case) *phrase.Phrase {
 	if accepted := meaningOfAccepted(c, usual); accepted != nil {
 		return accepted
 	}
-	if queued := c.State == journal.StateReceived.String() && c.Uncertain; queued && (usual == nil || c.Code == c.State) {
-		return explain("meaning", "confirmation-queued")
+	ofState := usual == nil || c.Code == c.State
+	if ofState && c.State == journal.StateReceived.String() {
+		switch {
+		case c.Uncertain:
+			return explain("meaning", "confirmation-queued")
+		case c.Stale:
+			return explain("meaning", "received-unsure")
+		}
 	}
 	switch c.Kind {
 	case journal.KindMandate.String():

@@ -34,6 +34,29 @@ type Searcher interface {
 	PaymentsOf(customer journal.CustomerID, before journal.PaymentID) ([]journal.Payment, error)
 }
 
+// queueLister is a Searcher that can list a customer's payments that wait at the leader or in the backlog.
+type queueLister interface {
+	QueuedOf(customer journal.CustomerID) ([]journal.Payment, error)
+}
+
+var _ queueLister = (*cluster.Node)(nil)
+
+// markUncertain makes a list say of each payment what its explanation says. The state alone hides a queued confirmation, and
+// a disagreement with the core (invariant UnknownIsNotFailed).
+func (p *port) markUncertain(matches []Match) {
+	for i := range matches {
+		m := &matches[i]
+		if m.Uncertain {
+			continue
+		}
+		if e, ok, _ := p.Why(m.ID); ok && e.Payment == m.ID {
+			m.State = e.State
+			m.Status = e.Status
+			m.Uncertain = e.Uncertain
+		}
+	}
+}
+
 func matchOf(q *journal.Payment) Match {
 	return Match{
 		ID: q.ID.String(), Kind: q.Kind.String(), Partner: uint32(q.Partner), Payee: q.CreditorName, Amount: api.AmountText(q.Amount.Minor, q.Amount.Currency),
@@ -94,14 +117,19 @@ func (p *port) search(w http.ResponseWriter, r *http.Request) {
 	default:
 		err = p.searchJournal(&s, &found)
 	}
-	switch found.Stale = errors.Is(err, cluster.ErrStale); {
+	if errors.Is(err, cluster.ErrStale) {
+		found.Stale = true
+		err = nil
+	}
+	switch {
 	case errors.Is(err, cluster.ErrWorker):
 		fail(w, p.noJournal("subject.payments"))
 	case errors.Is(err, cluster.ErrUnavailable):
 		failWith(w, readFailed(err))
-	case err != nil && !found.Stale:
+	case err != nil:
 		failWith(w, err)
 	default:
+		p.markUncertain(found.Payments)
 		p.audit(r, "search", "done", append(attributes, "found", len(found.Payments))...)
 		answer(w, http.StatusOK, found)
 	}
@@ -147,7 +175,7 @@ func (p *port) searchJournal(s *searchRequest, found *Found) error {
 	return err
 }
 
-// searchHistory lists what My payments shows: the accepted payments, and then the payments, debits and refunds that were granted, by
+// searchHistory lists what My payments shows: the payments that wait, and then the payments, debits and refunds that were granted, by
 // the time of their grants.
 func (p *port) searchHistory(s *searchRequest, found *Found) (_ journal.CustomerID, err error) {
 	var last journal.Payment
@@ -161,13 +189,10 @@ func (p *port) searchHistory(s *searchRequest, found *Found) (_ journal.Customer
 		return 0, err
 	}
 	if s.next == "" { // before the history, so that a payment that is granted meanwhile is not missed
-		for _, q := range p.acceptedOf(customer.ID) {
-			if s.includes(q.Acceptance.At) {
-				found.Payments = append(found.Payments, matchOf(&q))
-			}
-		}
+		p.addWaiting(customer.ID, s, found)
 	}
-	for pages := 0; pages < historyPagesMax && len(found.Payments) < cluster.HistoryMax; pages++ {
+	enough := len(found.Payments) + cluster.HistoryMax
+	for pages := 0; pages < historyPagesMax && len(found.Payments) < enough; pages++ {
 		var page []journal.Payment
 		page, err = p.Search.PaymentsOf(customer.ID, last.ID)
 		for _, last = range page {
@@ -186,4 +211,24 @@ func (p *port) searchHistory(s *searchRequest, found *Found) (_ journal.Customer
 	}
 	found.Reached, found.Next = timeOf(last.Granted), last.ID.String()
 	return customer.ID, err
+}
+
+// addWaiting adds the payments that a customer has confirmed, and that wait in the queue or in the backlog. Only the leader
+// knows the queue, so without its answer the result is stale.
+func (p *port) addWaiting(customer journal.CustomerID, s *searchRequest, found *Found) {
+	waiting := p.acceptedOf(customer)
+	if lister, ok := p.Search.(queueLister); ok {
+		all, err := lister.QueuedOf(customer)
+		if err == nil {
+			waiting = all
+		}
+		found.Stale = err != nil
+	}
+	for _, q := range waiting {
+		if s.includes(cmp.Or(q.Acceptance.At, q.Created)) {
+			match := matchOf(&q)
+			match.Uncertain = true
+			found.Payments = append(found.Payments, match)
+		}
+	}
 }

@@ -48,7 +48,7 @@ func (s *fakeSearcher) PaymentsOf(_ journal.CustomerID, before journal.PaymentID
 	return page, s.err
 }
 
-func searchPort(t *testing.T, s *fakeSearcher, log *bytes.Buffer) http.Handler {
+func searchPort(t *testing.T, s Searcher, log *bytes.Buffer) http.Handler {
 	t.Helper()
 	h, err := New(Config{
 		Bank: &fakeBank{}, Search: s, Gatherer: prometheus.NewRegistry(), Tokens: func() Tokens { return Tokens{token, supportToken} },

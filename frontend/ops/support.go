@@ -68,6 +68,7 @@ func (p *port) addMatches(c *Case) {
 			}
 		}
 	}
+	p.markUncertain(c.Payments)
 }
 
 // ofPage reports whether a page's or an answer's reference was looked up, and not a number.
@@ -156,7 +157,7 @@ func (p *port) explained(r *http.Request, reference string) (*Case, *problem) {
 		return nil, readFailed(err)
 	case !ok:
 		p.audit(r, "why", "unknown")
-		return nil, api.NotFound("problem.unknown-reference")
+		return nil, p.unknownReference(reference)
 	}
 	if c.Payment == "" && c.Mandate != nil {
 		p.audit(r, "why", "done", "mandate", c.Mandate.ID)
@@ -164,4 +165,15 @@ func (p *port) explained(r *http.Request, reference string) (*Case, *problem) {
 		p.audit(r, "why", "done", "payment", c.Payment)
 	}
 	return c, nil
+}
+
+// unknownReference speaks of other nodes only at a worker, which does not know the other workers. A coordinator has named the
+// node that has answered, if there is one.
+func (p *port) unknownReference(reference string) *problem {
+	unknown := api.NotFound("problem.unknown-reference")
+	quoted, err := edge.ParseReference(reference)
+	if err != nil || quoted.Payment != nil || !p.worker() {
+		return unknown
+	}
+	return api.ProblemOf(unknown.Status, unknown.Code, unknown.DetailPhrase, phrase.New("remedy.ask-the-leader"))
 }

@@ -52,7 +52,7 @@ func TestSupportPageAsksABrowserForTheTokenAndSaysWhatToTell(t *testing.T) {
 	}
 	f("/support", "", "", 401, "support token", "--support-token-file", "--operator-token-file")
 	f("/support", "anybody", "wrong", 401)
-	f("/support", "anybody", supportToken, 200, "Look up", `name="reference"`)
+	f("/support", "anybody", supportToken, 200, "Look up", `name="q"`)
 	f("/support", "anybody", token, 200, "Look up")
 	f("/support?reference=7KQ2M-X9R4T", "anybody", supportToken, 200, "Nothing reached the core", "not yet known", "&lt;b&gt;Shop", "The page said", "Nothing was charged.", `lang="zh-CN"`, "结果尚未确定", "in doubt (PDNG)")
 	f("/support?reference=7KQ2M-X9R05", "anybody", supportToken, 404, "node 5 has answered", "netbank why 7KQ2M-X9R05 --operator https://10.0.0.5:9090", "https://10.0.0.5:9090/support?reference=7KQ2M-X9R05")

@@ -13,7 +13,7 @@ import (
 type searchFlags struct {
 	Order    string `help:"The shop's order number (endToEndIdentification)." xor:"search" placeholder:"NUMBER"`
 	RRN      string `name:"rrn" help:"The core's reference: field 37 of the request or of the answer." xor:"search" placeholder:"RRN"`
-	Customer string `help:"User name of the customer, or 'id N'. Finds what the customer has confirmed, and debits and refunds that went to the core." xor:"search" placeholder:"USER"`
+	Customer string `help:"User name of the customer, or 'id N'. Finds what the customer has confirmed, also if it still waits, and debits and refunds that went to the core." xor:"search" placeholder:"USER"`
 	Day      string `help:"Search only this day, in the bank's time zone." placeholder:"YYYY-MM-DD"`
 	Next     string `help:"Go on where the same search has ended." placeholder:"POSITION"`
 }
@@ -61,7 +61,7 @@ func (c *paymentsFind) Run(t *terminal, p *payments) error {
 	}
 	return t.print(c.JSON, text, func() {
 		t.printMatches(found.Payments)
-		t.printExtent(&found)
+		t.printExtent(&found, &c.searchFlags)
 	})
 }
 
@@ -79,8 +79,8 @@ func (t *terminal) printMatches(all []ops.Match) {
 	_ = w.Flush()
 }
 
-// printExtent says how far a search has looked.
-func (t *terminal) printExtent(found *ops.Found) {
+// printExtent says how far a search has looked, and what it cannot find.
+func (t *terminal) printExtent(found *ops.Found, s *searchFlags) {
 	switch {
 	case found.Next != "":
 		t.say("Searched back to %s only. For older payments, repeat the command with --next %s", local(found.Reached), found.Next)
@@ -89,7 +89,12 @@ func (t *terminal) printExtent(found *ops.Found) {
 	default:
 		t.say("Searched back to the oldest payment that is kept.")
 	}
+	if s.Customer != "" {
+		t.say("A payment is listed only once the customer has confirmed it. One for which the customer is still in line may yet be confirmed and charged.")
+		t.say("Find that, or one that has ended without reaching the core, by its reference or order number.")
+	}
 	if found.Stale {
 		t.say(lastKnownState)
+		t.say("Confirmations that wait and the newest payments may be missing, so do not tell the customer that nothing is charged.")
 	}
 }

@@ -24,14 +24,15 @@ func (*why) Help() string {
   netbank why 7KQ2M-X9R4T --json | jq -r .code
   netbank why --order 2026111100042
 
-Explains what happened to a payment or a mandate, when and why, and gives the sentences to tell the customer. It also says why a partner's request was refused. The token of the node's --support-token-file is enough;
+Explains what happened to a payment or a mandate, when and why, and gives the sentences to tell the customer. It also says why a partner's request was refused, or what was wrong with it. The token of the node's --support-token-file is enough;
 give it as --operator-token-file.
 
 Every node knows a payment by its number, and by the reference of 15 characters on its pages, for as long as it or its receipt is kept ("netbank retention
-show"). Hyphens, spaces, small letters, O for 0 and I or L for 1 make no difference. A reference of 10 characters is known only to the node that
-answered, and only for a while. The leader says which node that is, and how to ask it.
+show"). Hyphens, spaces, small letters, O for 0 and I or L for 1 make no difference. A reference of 10 characters is remembered only for a while,
+by the node that answered. In a cluster, the leader says which node that is, and how to ask it.
 
-With --order, --rrn or --customer it searches like "netbank payments find", and explains the newest payment that it finds.
+With --order, --rrn or --customer it searches like "netbank payments find", and explains the newest payment that it finds. A customer's payments that wait
+in the queue or in the backlog come first.
 
 Exit codes: 0 explained; 1 the node does not know the reference; 75 try again later; 69 the node does not answer; 77 it refused the token or the
 certificate; 64 a flag or a file is wrong.`
@@ -61,8 +62,8 @@ func (y *why) findNewest(t *terminal) error {
 	if len(found.Payments) > 1 {
 		notes.printMatches(found.Payments)
 	}
-	if len(found.Payments) != 1 || found.Next != "" {
-		notes.printExtent(&found)
+	if len(found.Payments) != 1 || found.Next != "" || y.Customer != "" {
+		notes.printExtent(&found, &y.searchFlags)
 	}
 	if len(found.Payments) == 0 {
 		return errors.New("no payment was found")

@@ -45,8 +45,8 @@ func (c *consoleLab) operators(t *testing.T) {
 	c.netbank(t, "approvals", "on", "--new-records", "--reason", "two operators", "--yes")
 	for _, step := range []struct{ language, blocked, second, decision string }{{"en", "sue: stolen", "2", "reject"}, {"zh-CN", "已冻结", "4", "approve"}} {
 		sue := signedIn("sue", step.language)
-		sue.fill("#username", customer)
-		sue.click("#find-customer button")
+		sue.fill("#q", customer)
+		sue.click("#search button")
 		sue.sees("#customer")
 		sue.click(`a[href^="/actions/block"]`)
 		sue.previews()

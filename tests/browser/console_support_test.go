@@ -23,23 +23,23 @@ func (c *consoleLab) support(t *testing.T) {
 
 	o := c.operator(t, "en", false)
 	o.goTo("/support")
-	o.fill("#reference", heard)
-	o.click("#look-up button")
+	o.fill("#q", heard)
+	o.click("#search button")
 	o.sees("#case")
 	for _, text := range []string{id, payee, "not charged", "The page said", "order-1"} {
 		o.reads(text)
 	}
 	c.inspect(t, "support", "/support?reference="+url.QueryEscape(heard))
 
-	o.goTo("/support?lang=zh-CN&reference=" + url.QueryEscape(heard[1:]))
+	o.goTo("/support?lang=zh-CN&q=" + url.QueryEscape(heard[1:]))
 	o.reads("参考号有误")
-	o.click("summary")
+	o.goTo("/support")
 	o.fill("#q", "ORDER-1")
 	o.click("#search button")
 	o.reads("已查到保存的最早一笔付款")
 	o.click(`#found a[href$="` + id + `"]`)
 	o.reads("付款在确认前已在银行页面上取消")
-	c.inspect(t, "support-search", "/support?by=order&q=order-1")
+	c.inspect(t, "support-search", "/support?q=order-1")
 	o.click(`#case a[href^="/partners/"]`)
 	o.sees("#webhooks")
 	c.resend(t, o.glance("location.pathname"), id)

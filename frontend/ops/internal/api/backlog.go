@@ -33,15 +33,17 @@ func (b *BacklogStatus) Forecast() time.Duration {
 func (b *BacklogStatus) Why() *phrase.Phrase { return phrase.Word("word.backlog", b.Stop) }
 
 // ShownState returns the state, or another word where the state alone would mislead.
-func (m *Match) ShownState() string { return shownState(m.State, m.Status) }
+func (m *Match) ShownState() string { return shownState(m.State, m.Status, m.Uncertain) }
 
 // ShownState is Match.ShownState.
-func (e *Explained) ShownState() string { return shownState(e.State, e.Status) }
+func (e *Explained) ShownState() string { return shownState(e.State, e.Status, e.Uncertain) }
 
-func shownState(state, status string) string {
+func shownState(state, status string, uncertain bool) string {
 	switch {
 	case status == journal.StateReceived.CodeWith(journal.ReasonAccepted):
 		return journal.ReasonAccepted.String()
+	case state == journal.StateReceived.String() && uncertain:
+		return "queued"
 	case state == journal.StateCancelled.String() && status == journal.StateInDoubt.Code():
 		return journal.StateInDoubt.String()
 	}

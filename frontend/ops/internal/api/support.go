@@ -149,6 +149,8 @@ type Match struct {
 	Order   string    `json:"endToEndIdentification,omitempty"`
 	RRN     string    `json:"rrn,omitempty"`
 	Created time.Time `json:"created"`
+	// Uncertain says that it is not known whether the customer is charged, as Explained.Uncertain does.
+	Uncertain bool `json:"uncertain,omitempty"`
 }
 
 // SearchKeys are the parameters of which a search has one.

@@ -2,8 +2,6 @@ package console
 
 import (
 	"html/template"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -11,23 +9,6 @@ import (
 	"netbank/cluster/journal"
 	"netbank/frontend/ops/internal/api"
 )
-
-// supportView is the data of the page Support.
-type supportView struct {
-	Reference    string
-	By, For, Day string // the search
-	Keys         []string
-	Staff        bool // the visitor may look a customer up
-	MayAct       bool
-	Username     string
-
-	Problem  *api.Problem
-	Notice   string // the problem in the visitor's language, if it is a usual one
-	Case     *caseView
-	Customer *api.CustomerState
-	Found    *api.Found
-	Older    string // the address that goes on with the search
-}
 
 // caseView is an explanation in the order in which staff read it out.
 type caseView struct {
@@ -56,45 +37,10 @@ type saidView struct {
 	Sentences []string
 }
 
-// supportPage explains a reference, searches for payments, or looks a customer up.
-func (p *Console) supportPage(w http.ResponseWriter, r *http.Request) {
-	l, query := p.locale(r), r.URL.Query()
-	v := supportView{Reference: strings.TrimSpace(query.Get("reference")), For: strings.TrimSpace(query.Get("q")), Day: query.Get("day"), Keys: api.SearchKeys}
-	v.By = api.SearchKeys[max(slices.Index(api.SearchKeys, query.Get("by")), 0)]
-	v.Staff, v.MayAct, v.Username = p.visitor(r).Staff(), p.visitor(r).MayAct, strings.TrimSpace(query.Get("username"))
-	switch {
-	case v.Username != "":
-		v.Problem = p.get(r, "/api/v1/customers/"+segment(v.Username), &v.Customer)
-	case v.Reference != "":
-		var c api.Case
-		if v.Problem = p.get(r, "/api/v1/support/"+segment(v.Reference), &c); v.Problem == nil {
-			v.Case = l.caseView(&c)
-			v.Case.Operator = p.visitor(r).Permission == api.PermissionOperator
-		}
-	case v.For != "":
-		var found api.Found
-		search := url.Values{v.By: {v.For}, "day": {v.Day}, "next": {query.Get("next")}}
-		if v.Problem = p.get(r, "/api/v1/support?"+search.Encode(), &found); v.Problem == nil {
-			v.Found, v.Older = &found, withParameter(r.URL, "next", found.Next)
-		}
-	}
-	for _, usual := range []string{"mistyped", "unknown-reference", "no-customer"} {
-		if v.Problem != nil && v.Problem.DetailPhrase.Is("problem."+usual) {
-			v.Notice = "support." + usual
-		}
-	}
-	p.render(w, r, statusCode(v.Problem), "support", &v)
-}
-
 func (l locale) caseView(c *api.Case) *caseView {
-	v := &caseView{Case: *c, Account: effectOnAccount(c), Said: l.phrase(c.MeaningPhrase.Or(c.Meaning)), Tone: "info"}
+	v := &caseView{Case: *c, Account: effectOnAccount(c), Said: l.phrase(c.MeaningPhrase.Or(c.Meaning))}
 	v.Then = c.Told != nil && l.has("meaning."+c.Code) && c.Code != c.State && c.Meaning != ""
-	switch {
-	case v.Account == "not-yet-known":
-		v.Tone = "warn"
-	case c.State == journal.StateSettled.String():
-		v.Tone = "good"
-	}
+	v.Tone = toneOf(v.Account)
 	v.Times = []momentView{
 		{"shown", c.Shown},
 		{"created", c.Created},
@@ -143,18 +89,50 @@ func (l locale) addWords(v *caseView, key string, all map[string][]string) {
 // effectOnAccount is the key of what has happened to the customer's account (invariant UnknownIsNotFailed).
 func effectOnAccount(c *api.Case) string {
 	verb := "charged"
-	if c.Original != "" {
+	if c.Kind == journal.KindRefund.String() {
 		verb = "credited"
 	}
 	switch c.State {
 	case "":
 		return ""
 	case journal.StateSettled.String():
-		return verb + "-once"
-	case journal.StateReceived.String(), journal.StateRejected.String(), journal.StateExpired.String(), journal.StateCancelled.String():
 		if !c.Uncertain {
+			return verb + "-once"
+		}
+	case journal.StateReceived.String(), journal.StateRejected.String(), journal.StateExpired.String(), journal.StateCancelled.String():
+		mayBeConfirmed := c.Stale && c.State == journal.StateReceived.String()
+		if !c.Uncertain && !mayBeConfirmed {
 			return "not-" + verb
 		}
 	}
 	return "not-yet-known"
 }
+
+// toneOf returns the class of the badge for an effect on the account.
+func toneOf(effect string) string {
+	switch effect {
+	case "not-yet-known":
+		return "warn"
+	case "charged-once", "credited-once":
+		return "good"
+	}
+	return "info"
+}
+
+// matchView is a row of a list of payments.
+type matchView struct {
+	api.Match
+	Account string // the key of what has happened to the customer's account
+	Tone    string
+}
+
+func matchViews(matches []api.Match, stale bool) (rows []matchView) {
+	for _, m := range matches {
+		effect := effectOnAccount(&api.Case{Kind: m.Kind, State: m.State, Uncertain: m.Uncertain, Stale: stale})
+		rows = append(rows, matchView{m, effect, toneOf(effect)})
+	}
+	return rows
+}
+
+// Rows lists the payments that share the reference.
+func (v *caseView) Rows() []matchView { return matchViews(v.Payments, v.Stale) }
