@@ -94,6 +94,7 @@ type Capacity struct {
 		Redirect *float64 `json:"redirect"`
 		Express  *float64 `json:"express"`
 	} `json:"expectedWaitSeconds"`
+	Channels   Channels `json:"channels"`
 	NextChange *struct {
 		At         time.Time `json:"at"`
 		GrantedTPS int       `json:"grantedTps"`
@@ -104,6 +105,13 @@ type Capacity struct {
 	AsOf   time.Time `json:"asOf"`
 
 	BookLater BookLater `json:"bookLater"` // zero if the bank does not offer it
+}
+
+// Channels has the state of each way of paying: AdviceOpen, AdviceBusy or AdviceFull.
+type Channels struct {
+	Redirect  string `json:"redirect"`
+	BookLater string `json:"bookLater"` // redirect payments that have a BookBy
+	Express   string `json:"express"`
 }
 
 // BookLater says whether, and how much later, the bank books payments that have a BookBy.

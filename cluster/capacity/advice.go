@@ -15,8 +15,11 @@ type Channel struct {
 	Closed bool          // payments cannot get through, however long they wait
 	Busy   bool          // they wait, or some are refused
 	Wait   time.Duration // expected; 0 if it is not known
-	Full   bool          // the wait leaves the partner's customers hardly the time to pay
+	Full   bool          // the wait is so long that further payments would soon be turned away
+	Spared bool          // the load of the whole bank does not hold up this partner's payments
 }
+
+func (c Channel) full() bool { return c.Closed || c.Full || c.Wait >= FullFrom }
 
 // LimitsDebits reports whether the core has no room for more debits, or that is not known.
 //
@@ -31,14 +34,12 @@ func (r *Report) LimitsCreates() bool { return r.Stale || r.Busy }
 // Advice returns what a partner should do. mandates says that it may have mandates.
 func (r *Report) Advice(redirect, debit Channel, mandates bool) journal.Advice {
 	advice := r.adviceByLoad(redirect, debit, mandates)
-	switch p := r.Plan; {
-	case p == nil:
-	case p.Advice == journal.AdvicePreferMandate && !mandates:
-		advice = max(advice, journal.AdviceBusy)
-	case p.Advice != journal.AdviceNone:
-		advice = p.Advice
-	case p.Outage:
-		advice = journal.AdviceFull
+	switch planned := r.PlannedAdvice(debit, mandates); {
+	case planned == journal.AdviceNone:
+	case redirect.full(): // no plan may hide that
+		advice = max(advice, planned)
+	default:
+		advice = planned
 	}
 	if r.Stale && advice == journal.AdviceOpen {
 		return journal.AdviceBusy
@@ -46,17 +47,47 @@ func (r *Report) Advice(redirect, debit Channel, mandates bool) journal.Advice {
 	return advice
 }
 
+// PlannedAdvice returns what the active plan advises a partner, or AdviceNone.
+func (r *Report) PlannedAdvice(debit Channel, mandates bool) journal.Advice {
+	canDebit := mandates && !debit.full()
+	switch p := r.Plan; {
+	case p == nil:
+		return journal.AdviceNone
+	case p.Outage:
+		return journal.AdviceFull
+	case p.Advice == journal.AdvicePreferMandate && !canDebit:
+		return journal.AdviceBusy
+	}
+	return r.Plan.Advice
+}
+
 func (r *Report) adviceByLoad(redirect, debit Channel, mandates bool) journal.Advice {
-	full := redirect.Closed || redirect.Full || redirect.Wait >= FullFrom
+	debitsWait := mandates && debit.Busy
+	spared := redirect.Spared && !debitsWait
+	busy := redirect.Busy || r.Busy && !spared
 	// Both channels cost the core one debit, so a mandate helps only if the core has room for it.
-	room := r.DebitsSpare || !r.CoreBusy && (r.SignIns || r.Messages || r.Provider || redirect.Closed)
+	pagesLimit := r.SignIns || r.Messages || r.Provider || redirect.Closed
+	room := r.DebitsSpare || !r.CoreBusy && pagesLimit
 	switch {
-	case !full && !redirect.Busy && !r.Busy:
+	case !redirect.full() && !busy:
 		return journal.AdviceOpen
-	case mandates && room && !debit.Closed && !debit.Busy && !r.Stale:
+	case mandates && room && !debit.full() && !debit.Busy && !r.Stale:
 		return journal.AdvicePreferMandate
-	case full:
+	case redirect.full():
 		return journal.AdviceFull
 	}
 	return journal.AdviceBusy
+}
+
+// State returns how one channel stands: AdviceOpen, AdviceBusy or AdviceFull. A plan can only make it worse.
+func (r *Report) State(c Channel) journal.Advice {
+	planned := r.PlannedAdvice(Channel{}, true)
+	loaded := r.Busy && !c.Spared
+	switch {
+	case c.full() || planned == journal.AdviceFull:
+		return journal.AdviceFull
+	case c.Busy || loaded || r.Stale || planned == journal.AdviceBusy:
+		return journal.AdviceBusy
+	}
+	return journal.AdviceOpen
 }

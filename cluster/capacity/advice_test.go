@@ -32,7 +32,36 @@ func TestAdvice(t *testing.T) {
 	f("an outage", Report{Plan: &Plan{Outage: true}}, free, free, "full", "full")
 	f("a plan's mandates", Report{Plan: &Plan{Advice: journal.AdvicePreferMandate}}, free, free, "prefer-mandate", "busy")
 	f("a plan's open", Report{Plan: &Plan{Advice: journal.AdviceOpen}, Load: core}, line, free, "open", "open")
+	sparesCore := &Plan{Advice: journal.AdviceBusy}
+	prefersMandates := &Plan{Advice: journal.AdvicePreferMandate}
+	f("a plan's busy", Report{Plan: sparesCore}, free, free, "busy", "busy")
+	f("a plan's busy, and no core", Report{Plan: sparesCore}, closed, closed, "full", "full")
+	f("a plan's open, and a long line", Report{Plan: &Plan{Advice: journal.AdviceOpen}, Load: core}, Channel{Busy: true, Full: true}, free, "full", "full")
+	f("a plan's mandates, and no core", Report{Plan: prefersMandates}, closed, closed, "full", "full")
+	f("a plan's mandates, and no debits", Report{Plan: prefersMandates}, free, closed, "busy", "busy")
+	f("an outage that advises open", Report{Plan: &Plan{Outage: true, Advice: journal.AdviceOpen}}, free, free, "full", "full")
+	f("another partner's sale", Report{Load: spare}, Channel{Spared: true}, free, "open", "open")
+	f("another partner's sale of debits", Report{Load: core}, Channel{Spared: true}, line, "busy", "open")
 	f("a plan's open, stale", Report{Plan: &Plan{Advice: journal.AdviceOpen}, Stale: true}, free, free, "busy", "busy")
+}
+
+func TestState(t *testing.T) {
+	f := func(name string, r Report, c Channel, want string) {
+		t.Helper()
+		if got := r.State(c).String(); got != want {
+			t.Errorf("%s: %s, want %s", name, got, want)
+		}
+	}
+	planned := func(advice journal.Advice) Report { return Report{Plan: &Plan{Advice: advice}} }
+	f("calm", Report{}, Channel{}, "open")
+	f("a busy bank", Report{Load: Load{Busy: true}}, Channel{}, "busy")
+	f("a busy bank that spares the channel", Report{Load: Load{Busy: true}}, Channel{Spared: true}, "open")
+	f("stale", Report{Stale: true}, Channel{Spared: true}, "busy")
+	f("a long wait", Report{}, Channel{Wait: FullFrom}, "full")
+	f("a plan's busy", planned(journal.AdviceBusy), Channel{}, "busy")
+	f("a plan's full", planned(journal.AdviceFull), Channel{Spared: true}, "full")
+	f("a plan's open hides no wait", planned(journal.AdviceOpen), Channel{Busy: true}, "busy")
+	f("a plan's busy hides no outage", planned(journal.AdviceBusy), Channel{Closed: true}, "full")
 }
 
 func TestDebitsAreNotLimitedWhileTheyAreAdvised(t *testing.T) {

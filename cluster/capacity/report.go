@@ -120,7 +120,20 @@ func (r Report) AsOf(now journal.Millis, led bool) Report {
 	return r
 }
 
-// Outage returns the outage that is in progress or else the next scheduled one, or nil.
+// Outages returns the plans that stop all payments, now or later, by their start.
+func (r *Report) Outages() (all []Plan) {
+	if r.Plan != nil && r.Plan.Outage {
+		all = append(all, *r.Plan)
+	}
+	for _, p := range r.Scheduled {
+		if p.Outage {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// Outage returns the first of Outages, or nil. The bank is not back at its end if another outage follows at once.
 func (r *Report) Outage() *Plan {
 	if r.Plan != nil && r.Plan.Outage {
 		return r.Plan

@@ -1719,6 +1719,10 @@ components:
       properties:
         campaigns: {type: array, maxItems: 100, items: {$ref: '#/components/schemas/Campaign'}}
       additionalProperties: true
+    ChannelState:
+      type: string
+      enum: [open, busy, full]
+      description: 'busy: payments wait, or some debits are refused. full: they cannot get through, or further ones would soon be turned away.'
     Capacity:
       type: object
       required: [advice, grantedTps, recentTps, expectedWaitSeconds, stale, asOf]
@@ -1729,7 +1733,8 @@ components:
           description: >
             busy: customers wait, or some are refused. prefer-mandate: so do they, but debits get through. full: send customers to
             another bank, because payments cannot get through, or the wait leaves hardly the time to pay before yours expire.
-        adviceUntil: {type: string, format: date-time, description: The end of the contingency plan that gives the advice.}
+            prefer-mandate does not say whether the pages are full, so steer by channels.
+        adviceUntil: {type: string, format: date-time, description: 'The end of the contingency plan that gives the advice, or of the outage that the plan is part of.'}
         grantedTps: {type: integer, minimum: 0, description: The grants of the partner's running campaigns; 0 if there are none. The limit is the larger of this and the quota.}
         recentTps: {type: number, minimum: 0, description: 'Payments and debits that the partner has asked for, a second, over the last five.'}
         expectedWaitSeconds:
@@ -1740,6 +1745,16 @@ components:
             redirect: {type: [number, 'null'], minimum: 0}
             express: {type: [number, 'null'], minimum: 0}
           additionalProperties: true
+        channels:
+          type: object
+          description: >
+            How each way of paying stands for this partner. Use a channel unless it is full. Nodes of release 0.6 and older do not send it.
+          required: [redirect, bookLater, express]
+          properties:
+            redirect: {$ref: '#/components/schemas/ChannelState', description: Payments on the bank's pages without bookBy.}
+            bookLater: {$ref: '#/components/schemas/ChannelState', description: "Those with the partner's usual bookBy. If they cannot pass the line, it equals redirect."}
+            express: {$ref: '#/components/schemas/ChannelState', description: Debits and refunds.}
+          additionalProperties: true
         nextChange:
           type: object
           required: [at, grantedTps]
@@ -1749,7 +1764,7 @@ components:
           additionalProperties: true
         outage:
           type: object
-          description: The outage that is in progress, or else the next announced one.
+          description: The outage that is in progress, or else the next announced one. Outages that follow each other at once count as one.
           required: [start, end]
           properties:
             start: {type: string, format: date-time}

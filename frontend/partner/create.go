@@ -153,7 +153,10 @@ func (a *API) submitCreate(fl *pendingCreate, p *partner, c *creation) (result a
 		}
 	}
 	if err == nil && c.mandate == nil && res.Verdict == journal.Done {
-		p.quotas.lifetime.Store(int64(res.Payment.Expires - res.Payment.Created))
+		p.quotas.lifetimes.add(res.Payment.Expires - res.Payment.Created)
+		if res.Payment.BookBy != 0 {
+			p.quotas.bookWithin.add(res.Payment.BookBy - res.Payment.Created)
+		}
 	}
 	return a.answerOf(id, &c.order, res, err)
 }

@@ -1,38 +1,63 @@
 package partner
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
+	"netbank/cluster"
 	"netbank/cluster/capacity"
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/internal/waiting"
 )
 
-const pathCapacity = "/v1/capacity"
+const (
+	pathCapacity = "/v1/capacity"
+	// feedLag is how long a partner that asks once a second goes on sending customers after its lane has become full.
+	feedLag = 2 * time.Second
+	// bookByMargin is by how much the backlog may grow between an answer of the feed and the customer's first page.
+	bookByMargin = 30 * time.Second
+)
+
+// deferrer is a Bank that lets customers pass the line if their payments can be booked later.
+type deferrer interface{ Deferrable(*journal.Payment) bool }
+
+var _ deferrer = (*cluster.Node)(nil)
 
 // capacityFeed tells a partner how the bank stands. It asks neither the journal nor another node.
 func (a *API) capacityFeed(ctx *fasthttp.RequestCtx, p *partner) {
-	r, now := a.campaigns.Capacity(), a.bank.Now()
-	outage, announced := a.nextOutage(&r, a.bank.TimeOf(now))
+	r := a.campaigns.Capacity()
+	now := a.bank.Now()
 	redirect, redirectKnown := a.redirectChannel(&r, p)
-	debit := a.channel(true, r.DebitWait, gate.Express)
-	if p.locked || announced && !outage.Start.After(a.bank.TimeOf(now)) {
-		redirect.Closed, debit.Closed = true, true
+	later := a.bookLaterChannel(&r, p, redirect)
+	debit := a.debitChannel(&r)
+	outage, announced := a.nextOutage(&r, a.bank.TimeOf(now))
+	inOutage := announced && !outage.Start.After(a.bank.TimeOf(now))
+	if p.locked || inOutage {
+		redirect.Closed = true
+		later.Closed = true
+		debit.Closed = true
 	}
-	advice, grant, rate := r.Advice(redirect, debit, len(p.debitMax) > 0), r.Grant(p.id), r.Rate(p.id)
+	mandates := len(p.debitMax) > 0
+	advice := r.Advice(redirect, debit, mandates)
+	grant := r.Grant(p.id)
+	rate := r.Rate(p.id)
 
 	b := fmt.Appendf(make([]byte, 0, 512), `{"advice":"%v"`, advice)
-	if plan := r.Plan; plan != nil && (plan.Outage || plan.Advice != journal.AdviceNone) {
-		b = a.appendInstant(b, "adviceUntil", plan.End)
+	if r.Plan != nil && r.Plan.Outage && inOutage {
+		b = fmt.Appendf(b, `,"adviceUntil":"%s"`, appendTime(nil, journal.MillisOf(outage.End)))
+	} else if advice == r.PlannedAdvice(debit, mandates) {
+		b = a.appendInstant(b, "adviceUntil", r.Plan.End)
 	}
 	b = fmt.Appendf(b, `,"grantedTps":%d,"recentTps":%.1f`, grant.Rate, rate.Creates+rate.Debits)
 	b = appendWait(append(b, `,"expectedWaitSeconds":{"redirect":`...), redirect, redirectKnown && !r.Stale)
 	b = append(appendWait(append(b, `,"express":`...), debit, !r.Stale), '}')
+	b = fmt.Appendf(b, `,"channels":{"redirect":"%v","bookLater":"%v","express":"%v"}`, r.State(redirect), r.State(later), r.State(debit))
 	if grant.Changes != 0 {
 		b = append(a.appendInstant(fmt.Appendf(b, `,"nextChange":{"grantedTps":%d`, grant.Then), "at", grant.Changes), '}')
 	}
@@ -66,17 +91,59 @@ func (a *API) redirectChannel(r *capacity.Report, p *partner) (c capacity.Channe
 		return c, true
 	}
 	lane := line.Outlook(journal.LineLane{Partner: p.id})
-	// A line that turns customers away hovers around its greatest length. The added quarter keeps the advice from flickering.
-	ahead := lane.Places + lane.Places/4
-	lifetime := time.Duration(p.quotas.lifetime.Load()) * time.Millisecond // 0 if it is not known
-	c.Busy = true
-	c.Full = waiting.TooLong(&lane.Pace, ahead, line.WaitMax) || lifetime > 0 && !waiting.MayJoin(&lane.Pace, ahead, waiting.Slack(lifetime, lifetime))
+	// Those who are on their way count as ahead. The added quarter allows for a line that slows down.
+	onTheirWay := int(lane.Pace.PerSecond * feedLag.Seconds())
+	ahead := lane.Places + lane.Places/4 + onTheirWay
+	lifetime := p.quotas.lifetimes.usual()
+	tooLate := lifetime > 0 && !waiting.MayJoin(&lane.Pace, ahead, waiting.Slack(lifetime, lifetime))
+	c.Full = tooLate || waiting.TooLong(&lane.Pace, ahead, line.WaitMax)
 	if _, _, known = lane.Pace.Wait(lane.Places); known {
-		c.Wait += lane.Pace.Expected(lane.Places)
+		wait := lane.Pace.Expected(lane.Places)
+		c.Wait += wait
+		c.Spared = line.Lanes != nil && wait < waiting.Notice
 	} else if lane.Pace.PerSecond > 0 && !lane.Pace.Guessed {
 		c.Wait = gate.WaitKnownMax
 	}
+	c.Busy = c.Busy || !c.Spared
 	return c, known
+}
+
+// bookLaterChannel returns how a partner's payments with bookBy stand. Unless they can pass the line, they fare like the others.
+func (a *API) bookLaterChannel(r *capacity.Report, p *partner, redirect capacity.Channel) capacity.Channel {
+	line := a.bank.Line()
+	within := cmp.Or(p.quotas.bookWithin.usual(), line.BookLater) - bookByMargin
+	usual := journal.Payment{Partner: p.id, BookBy: a.bank.Now() + journal.Millis(within.Milliseconds())}
+	if bank, ok := a.bank.(deferrer); !ok || r.Stale || !bank.Deferrable(&usual) {
+		return redirect
+	}
+	// While a step of signing in is the limit, the way past the line opens only for moments.
+	signInsLimit := r.SignIns || r.Messages || r.Provider
+	mustWait := signInsLimit || line.Closed && !line.Bypass
+	if mustWait || !a.onlyCoreFails() {
+		return redirect
+	}
+	return capacity.Channel{Spared: true}
+}
+
+// onlyCoreFails reports whether nothing stops confirmations but, perhaps, a core that is full or away.
+func (a *API) onlyCoreFails() bool {
+	if r, refused := a.bank.Refused(gate.Confirm); refused && slices.Contains([]gate.Reason{gate.Plan, gate.NoLeader}, r.Reason) {
+		return false
+	}
+	if a.verdict == nil {
+		return true
+	}
+	v := a.verdict().ForPartners()
+	return v.Accepts || statusBy(v, false) != "UNAVAILABLE"
+}
+
+// debitChannel returns how debits and refunds stand. They wait for too short a time to be steered once a second, so the channel
+// is only busy while the gate takes some and refuses the rest.
+func (a *API) debitChannel(r *capacity.Report) capacity.Channel {
+	c := a.channel(true, r.DebitWait, gate.Express)
+	_, c.Full = a.bank.Refused(gate.Express)
+	c.Spared = r.DebitsSpare || !r.CoreBusy
+	return c
 }
 
 // channel returns how the payments stand that need calls of some classes, by this node's gate and the verdict.
@@ -94,15 +161,11 @@ func (a *API) channel(express bool, wait journal.Millis, classes ...gate.Class) 
 	return c
 }
 
-// nextOutage returns the first outage that is not over, among those of plans and those that are only announced.
-func (a *API) nextOutage(r *capacity.Report, now time.Time) (first Outage, ok bool) {
-	if p := r.Outage(); p != nil {
-		first, ok = Outage{Start: a.bank.TimeOf(p.Start), End: a.bank.TimeOf(p.End)}, true
+// nextOutage is NextOutage for the outages of plans and those that are only announced.
+func (a *API) nextOutage(r *capacity.Report, now time.Time) (Outage, bool) {
+	all := slices.Clone(a.outages())
+	for _, p := range r.Outages() {
+		all = append(all, Outage{Start: a.bank.TimeOf(p.Start), End: a.bank.TimeOf(p.End)})
 	}
-	for _, o := range a.outages() {
-		if o.End.After(now) && (!ok || o.Start.Before(first.Start)) {
-			first, ok = o, true
-		}
-	}
-	return first, ok
+	return NextOutage(all, now)
 }

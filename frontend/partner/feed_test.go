@@ -42,7 +42,8 @@ func TestCapacity(t *testing.T) {
 	line := func(h *saleFixture, waiting int) {
 		h.api.bank = lined{h.bank, cluster.Line{Closed: true, Waiting: waiting, Pace: gate.Pace{PerSecond: 10}}}
 	}
-	f("calm", func(*saleFixture) {}, `{"advice":"open","grantedTps":0,"recentTps":0.0,"expectedWaitSeconds":{"redirect":0,"express":0},"stale":false,"ageMs":0,"asOf":"2027-11-11T04:00:00.000Z"}`)
+	f("calm", func(*saleFixture) {}, `{"advice":"open","grantedTps":0,"recentTps":0.0,"expectedWaitSeconds":{"redirect":0,"express":0},`+
+		`"channels":{"redirect":"open","bookLater":"open","express":"open"},"stale":false,"ageMs":0,"asOf":"2027-11-11T04:00:00.000Z"}`)
 	f("before a campaign", func(h *saleFixture) { h.post(pathCampaigns, noticeJSON) },
 		`"grantedTps":0,`, `"nextChange":{"grantedTps":500,"at":"2027-11-12T04:00:00.000Z"}`)
 	f("in a campaign", func(h *saleFixture) {
@@ -60,18 +61,38 @@ func TestCapacity(t *testing.T) {
 			line(h, waiting)
 		}
 	}
-	f("a line that leaves time to pay", shortLived(30), `"advice":"busy"`)
+	f("a line that leaves time to pay", shortLived(20), `"advice":"busy"`)
 	f("a line that hardly does", shortLived(50), `"advice":"full"`, `"redirect":5,`)
+	amongOrdinary := func(short int) func(*saleFixture) {
+		return func(h *saleFixture) {
+			for i := range 60 {
+				has(h.t, h.call("POST", pathPayments, orderJSON, "Idempotency-Key", fmt.Sprint("ordinary-", i)), 201)
+			}
+			for i := range short {
+				expires := h.bank.Now().Time().Add(30 * time.Second).Format(time.RFC3339)
+				has(h.t, h.call("POST", pathPayments, `{"expiresAt":"`+expires+`",`+orderJSON[1:], "Idempotency-Key", fmt.Sprint("short-", i)), 201)
+			}
+			line(h, 900)
+		}
+	}
+	f("one short-lived payment among ordinary ones", amongOrdinary(1), `"advice":"busy"`, `"redirect":"busy"`)
+	f("many short-lived payments among ordinary ones", amongOrdinary(15), `"advice":"full"`, `"redirect":"full"`)
+	f("a long line, and room for debits", func(h *saleFixture) {
+		line(h, 6000)
+		h.bank.load = capacity.Load{Busy: true, CoreBusy: true, DebitsSpare: true}
+	}, `"advice":"prefer-mandate"`, `"channels":{"redirect":"full","bookLater":"full","express":"open"}`)
+	f("debits are refused", func(h *saleFixture) { h.bank.refusals[gate.Express].Reason = gate.TooLate }, `"redirect":"open"`, `"express":"full"`)
 	sale := func(by journal.PartnerID, waitMax time.Duration) func(*saleFixture) {
 		return func(h *saleFixture) {
 			lane := waiting.Lane{Backlog: waiting.Backlog{ID: journal.LineLane{Partner: by}, Places: 450}, Share: 0.5}
+			h.bank.load.Busy = true
 			lanes := &waiting.Lanes{Active: []waiting.Lane{lane}, IdleShare: 0.5}
 			h.api.bank = lined{h.bank, cluster.Line{Closed: true, Waiting: 450, Pace: gate.Pace{PerSecond: 10}, Lanes: lanes, WaitMax: waitMax}}
 		}
 	}
 	f("its own lane", sale(1, 2*time.Minute), `"advice":"busy"`, `"redirect":90,`)
 	f("its own lane near the longest wait", sale(1, 100*time.Second), `"advice":"full"`, `"redirect":90,`)
-	f("another partner's lane", sale(2, time.Minute), `"advice":"busy"`, `"redirect":0,`)
+	f("another partner's lane", sale(2, time.Minute), `"advice":"open"`, `"redirect":0,`, `"redirect":"open"`)
 	f("an endless line", func(h *saleFixture) { line(h, 1e6) }, `"advice":"full"`, `"redirect":null,`)
 	f("no leader", func(h *saleFixture) {
 		for class := range h.bank.refusals {
@@ -108,6 +129,25 @@ func TestCapacity(t *testing.T) {
 	h := newSaleFixture(t, 1000)
 	h.bank.load = capacity.Load{Busy: true, SignIns: true}
 	has(t, h.call("GET", pathCapacity, "", "X-Test-Partner", "other"), 200, `"advice":"busy"`) // it has no mandates
+}
+
+func TestNextOutage_EndsWithTheLastThatFollowsAtOnce(t *testing.T) {
+	now := time.Date(2027, 11, 11, 12, 0, 0, 0, time.UTC)
+	span := func(from, to time.Duration) Outage { return Outage{Start: now.Add(from), End: now.Add(to)} }
+	f := func(name string, want Outage, all ...Outage) {
+		t.Helper()
+		if got, ok := NextOutage(all, now); got != want || ok == want.End.IsZero() {
+			t.Errorf("%s: %v (%t), want %v", name, got, ok, want)
+		}
+	}
+	const hour = time.Hour
+	f("none", Outage{})
+	f("one that is over", Outage{}, span(-hour, 0))
+	f("three in any order", span(-hour, 3*hour), span(2*hour, 3*hour), span(-hour, hour), span(hour, 2*hour))
+	f("an overlap", span(hour, 4*hour), span(hour, 3*hour), span(2*hour, 4*hour))
+	f("one within another", span(0, 4*hour), span(0, 4*hour), span(hour, 2*hour))
+	f("a gap from rounding", span(0, 2*hour), span(0, hour-time.Second/2), span(hour, 2*hour))
+	f("a real gap", span(0, hour), span(0, hour), span(hour+time.Minute, 2*hour))
 }
 
 func TestGrant_TheLimitIsTheLargerOfQuotaAndGrantUnderAnyLoad(t *testing.T) {

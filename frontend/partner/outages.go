@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,12 +23,31 @@ const (
 	OutagesReadEvery = 10 * time.Second
 	// summaryMax is the length of an outage's longest summary, in characters.
 	summaryMax = 140
+	// outageGapMax is the longest gap within what counts as one outage. Operators write whole seconds, and plans end between them.
+	outageGapMax = time.Second
 )
 
 // Outage is a planned interruption of the service, announced at /discovery/outages.
 type Outage struct {
 	Start, End time.Time
 	Summary    string // for people
+}
+
+// NextOutage returns the outage that is in progress, or else the next one. Those that overlap it or follow at once prolong it,
+// so that its End is when the bank is really back.
+func NextOutage(all []Outage, now time.Time) (next Outage, ok bool) {
+	byStart := slices.SortedFunc(slices.Values(all), func(a, b Outage) int { return a.Start.Compare(b.Start) })
+	for _, o := range byStart {
+		switch {
+		case !o.End.After(now):
+		case !ok:
+			next = o
+			ok = true
+		case o.Start.Sub(next.End) <= outageGapMax && o.End.After(next.End):
+			next.End = o.End
+		}
+	}
+	return next, ok
 }
 
 // Outages are the planned outages in a file that operators may change at any time.

@@ -17,7 +17,8 @@ type quotas struct {
 	campaigns, feed, lists           *bucket
 	grant                            *grantBucket
 	statements                       *bucket
-	lifetime                         *atomic.Int64 // of the last payment created at this node, in milliseconds; for the capacity feed
+	// For the capacity feed: the times from the creation of payments at this node to their expiry, and to their bookBy.
+	lifetimes, bookWithin *recentDurations
 }
 
 // set adjusts the quotas to the partner's record. It replaces a bucket only if its rate has changed, so that a partner

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"netbank/cluster"
@@ -68,7 +67,7 @@ func (r *registry) readLocked(fingerprint [32]byte, before *partner, now time.Ti
 	}
 	q := r.quotas[record.ID]
 	if q == nil {
-		q = &quotas{lifetime: new(atomic.Int64)}
+		q = &quotas{lifetimes: new(recentDurations), bookWithin: new(recentDurations)}
 		r.quotas[record.ID] = q
 	}
 	q.set(record, r.limits)
