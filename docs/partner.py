@@ -80,11 +80,18 @@ def customer(created):
     return dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(answer["redirect"]).query)) if status == 200 else sys.exit(answer["detail"])
 
 
+def require_room(channel):
+    """Uses a channel unless it is full; busy is no reason to stay away. A real partner reads the feed once a second for all its customers."""
+    if bank("GET", "/v1/capacity")["channels"][channel] == "full":
+        sys.exit(f"the channel {channel} is full; offer the customer another way to pay")
+
+
 hook = urllib.parse.urlsplit(me["notificationURI"])
 threading.Thread(target=http.server.ThreadingHTTPServer((hook.hostname, hook.port), Webhooks).serve_forever, daemon=True).start()
 
 book_by = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 2 * 3600))  # for as long as the goods can be kept
 order = {"endToEndIdentification": "order-1", "instructedAmount": amount, "bookBy": book_by, **PAYEE}
+require_room("bookLater")  # "redirect" for an order without bookBy
 payment = bank("POST", "/v1/payments/domestic-transfers", order, ADDRESSES)
 if customer(payment).get("error") == "pending":  # the browser's return proves nothing, so ask the bank
     payment |= bank("GET", payment["_links"]["status"]["href"])
@@ -94,11 +101,13 @@ if settled("payment", payment):
 limit = {"currency": "CNY", "amount": "500.00"}
 terms = {"maximumIndividualAmount": limit, "periodicLimits": [{"period": "day", "alignment": "calendar", **limit}], "activation": "code",
          "validTo": str(datetime.date.today() + datetime.timedelta(days=365)), **PAYEE}
+require_room("redirect")
 mandate = bank("POST", "/v1/mandates", terms, ADDRESSES)
 path, back = f"/v1/mandates/{mandate['mandateId']}", customer(mandate)
 if back["paymentId"] != mandate["mandateId"] or "code" not in back:  # compare with the mandateId in the returning user's own session
     sys.exit("this user has not consented to this mandate")
 print("mandate:", bank("POST", path + "/activation", {"code": back["code"]})["status"])
+require_room("express")
 settled("debit", bank("POST", path + "/debits", {"endToEndIdentification": "order-2", "instructedAmount": amount}))
 bank("DELETE", path)
 print("mandate:", bank("GET", path)["status"])

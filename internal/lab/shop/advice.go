@@ -51,16 +51,21 @@ type adviceView struct {
 	Title  string // empty: there is nothing to say
 	Texts  []string
 	Closed bool // no way of paying is offered
-	Later  bool // only net-banking is offered, whose payments the bank can book later
 	Prefer bool // paying with one click comes first
+
+	// The ways of paying that are not offered, because their channels are full.
+	NoNetBanking, NoOneClick bool
 }
 
 func viewAdvice(lang language, c flow.Capacity, linked bool) adviceView {
 	v := adviceView{Advice: c.Advice, Tone: wait}
+	v.NoNetBanking = c.Channels.BookLater == flow.AdviceFull // all of the shop's orders have a bookBy
+	v.NoOneClick = c.Channels.Express == flow.AdviceFull
+	passesLine := c.Channels.BookLater == flow.AdviceOpen && c.Channels.Redirect != flow.AdviceOpen
 	say := func(name string, args ...string) { v.Texts = append(v.Texts, lang.say(name, args...)) }
 	sayWait := func() {
 		switch seconds := c.WaitSeconds.Redirect; {
-		case booksInTime(c): // the wait is that of customers without bookBy
+		case passesLine: // the wait is that of customers without bookBy
 			say("advice-later")
 		case seconds == nil || *seconds < 5:
 			say("advice-wait")
@@ -70,21 +75,26 @@ func viewAdvice(lang language, c flow.Capacity, linked bool) adviceView {
 			say("advice-wait-minutes", strconv.Itoa(int(math.Ceil(*seconds/60))))
 		}
 	}
+	oneClick := linked && !v.NoOneClick
+	v.Closed = v.NoNetBanking && !oneClick
 	switch o := c.Outage; {
-	case c.Advice == flow.AdviceFull && o != nil && !o.Start.After(c.AsOf):
-		v.Title, v.Tone, v.Closed = lang.say("advice-closed"), bad, true
+	case v.Closed && o != nil && !o.Start.After(c.AsOf):
+		v.Title = lang.say("advice-closed")
+		v.Tone = bad
 		say("advice-closed-text", showTime(o.End, c.AsOf))
 		return v
-	case c.Advice == flow.AdviceFull && c.AdviceUntil.IsZero() && booksInTime(c):
-		v.Title = lang.say("advice-busy")
-		v.Later = true
-		say("advice-later")
-	case c.Advice == flow.AdviceFull:
-		if v.Title, v.Tone, v.Closed = lang.say("advice-full"), bad, true; c.AdviceUntil.IsZero() {
-			say("advice-full-text")
-		} else {
+	case v.Closed:
+		v.Title = lang.say("advice-full")
+		v.Tone = bad
+		if c.Advice == flow.AdviceFull && !c.AdviceUntil.IsZero() {
 			say("advice-full-until", showTime(c.AdviceUntil, c.AsOf))
+		} else {
+			say("advice-full-text")
 		}
+	case v.NoNetBanking:
+		v.Title = lang.say("advice-mandate")
+		v.Prefer = true
+		say("advice-mandate-linked")
 	case c.Advice == flow.AdvicePreferMandate:
 		v.Title, v.Prefer = lang.say("advice-mandate"), true
 		if sayWait(); linked {
@@ -92,7 +102,7 @@ func viewAdvice(lang language, c flow.Capacity, linked bool) adviceView {
 		} else {
 			say("advice-mandate-link")
 		}
-	case c.Advice == flow.AdviceBusy:
+	case c.Advice == flow.AdviceBusy || c.Advice == flow.AdviceFull:
 		v.Title = lang.say("advice-busy")
 		sayWait()
 	}
@@ -102,13 +112,6 @@ func viewAdvice(lang language, c flow.Capacity, linked bool) adviceView {
 		}
 	}
 	return v
-}
-
-// booksInTime reports whether the shop's customers may pass the line, by the rule in docs/partner-guide.md.
-func booksInTime(c flow.Capacity) bool {
-	forecast := time.Duration(c.BookLater.ForecastSeconds) * time.Second
-	allowed := min(bookWithin, time.Duration(c.BookLater.MaxSeconds)*time.Second)
-	return c.BookLater.Accepts && forecast*3/2+5*time.Minute <= allowed
 }
 
 // showTime writes a time of the shop's zone, with its date unless that is today's.

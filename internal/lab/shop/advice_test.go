@@ -25,36 +25,34 @@ func TestTheFrontPageFollowsTheBanksAdvice(t *testing.T) {
 	outage := func(in time.Duration) *flow.Outage {
 		return &flow.Outage{Start: now.Add(in), End: now.Add(in + time.Hour)}
 	}
+	allFull := flow.Channels{Redirect: flow.AdviceFull, BookLater: flow.AdviceFull, Express: flow.AdviceFull}
 	f(guest, flow.Capacity{Advice: flow.AdviceOpen}, 0, `!id="advice"`, offered)
 	f(guest, flow.Capacity{Advice: flow.AdviceBusy}, 0, "The bank is busy", "may have to wait", offered)
 	f(guest, flow.Capacity{Advice: flow.AdviceBusy}, 42, "about 45 seconds")
 	f(guest, flow.Capacity{Advice: flow.AdvicePreferMandate}, 200, "about 4 minutes", "Link your account", `class="quiet" aria-describedby="lamp-name"`, offered)
 	f(customer, flow.Capacity{Advice: flow.AdvicePreferMandate}, 0, "With one click you need not wait", "/buy/one-click", offered)
-	f(customer, flow.Capacity{Advice: flow.AdviceFull}, 0, "The bank is full", "in a few minutes", closed)
-	f(guest, flow.Capacity{Advice: flow.AdviceFull, AdviceUntil: now.Add(time.Hour), Outage: outage(20 * time.Hour)}, 0, "The bank is full", "until 10:00", "2026-11-12 05:00", closed)
-	f(guest, flow.Capacity{Advice: flow.AdviceFull, Outage: outage(-time.Minute)}, 0, "The bank is closed", "back at 09:59", closed)
+	f(customer, flow.Capacity{Advice: flow.AdviceFull, Channels: allFull}, 0, "The bank is full", "in a few minutes", closed)
+	f(guest, flow.Capacity{Advice: flow.AdviceFull, Channels: allFull, AdviceUntil: now.Add(time.Hour), Outage: outage(20 * time.Hour)}, 0, "The bank is full", "until 10:00", "2026-11-12 05:00", closed)
+	f(guest, flow.Capacity{Advice: flow.AdviceFull, Channels: allFull, Outage: outage(-time.Minute)}, 0, "The bank is closed", "back at 09:59", closed)
 	guest.shows(guest.get("/?lang=zh-CN"), "预计 09:59 恢复")
 	f(guest, flow.Capacity{Advice: flow.AdviceOpen, Outage: outage(time.Hour)}, 0, "from 10:00 to 11:00", offered)
 	f(guest, flow.Capacity{Advice: flow.AdviceOpen, Outage: outage(25 * time.Hour)}, 0, `!id="advice"`)
 
+	onlyDebits := flow.Capacity{Advice: flow.AdvicePreferMandate, Channels: allFull}
+	onlyDebits.Channels.Express = flow.AdviceOpen
+	f(guest, onlyDebits, 0, "The bank is full", closed)
+	f(customer, onlyDebits, 0, "With one click you need not wait", "!disabled>Pay with one click", "disabled>Pay by net-banking")
+
 	const later = "can still confirm"
-	accepts := flow.BookLater{MaxSeconds: 14400, Accepts: true, ForecastSeconds: 600}
-	f(guest, flow.Capacity{Advice: flow.AdviceOpen, BookLater: accepts}, 0, `!id="advice"`)
-	f(guest, flow.Capacity{Advice: flow.AdviceBusy, BookLater: accepts}, 42, later, "!45 seconds")
-	f(guest, flow.Capacity{Advice: flow.AdviceFull, BookLater: accepts}, 0, later, offered)
-	f(customer, flow.Capacity{Advice: flow.AdviceFull, BookLater: accepts}, 0, later, "disabled>Pay with one click", "!disabled>Pay by net-banking")
-	f(guest, flow.Capacity{Advice: flow.AdviceFull, BookLater: accepts, AdviceUntil: now.Add(time.Hour)}, 0, "!"+later, closed)
-	f(guest, flow.Capacity{Advice: flow.AdviceFull, BookLater: accepts, Outage: outage(-time.Minute)}, 0, "!"+later, closed)
-	for _, tooLate := range []flow.BookLater{
-		{MaxSeconds: 14400},
-		{MaxSeconds: 14400, Accepts: true, ForecastSeconds: 5000},
-		{MaxSeconds: 900, Accepts: true, ForecastSeconds: 600},
-	} {
-		f(guest, flow.Capacity{Advice: flow.AdviceFull, BookLater: tooLate}, 0, "!"+later, closed)
-	}
+	passes := flow.Channels{Redirect: flow.AdviceBusy, BookLater: flow.AdviceOpen, Express: flow.AdviceOpen}
+	f(guest, flow.Capacity{Advice: flow.AdviceBusy, Channels: passes}, 42, later, "!45 seconds")
+	onlyLater := flow.Capacity{Advice: flow.AdviceFull, Channels: allFull}
+	onlyLater.Channels.BookLater = flow.AdviceOpen
+	f(guest, onlyLater, 0, later, offered)
+	f(customer, onlyLater, 0, later, "disabled>Pay with one click", "!disabled>Pay by net-banking")
 
 	guest.bank.feedErr = errBusy
-	f(guest, flow.Capacity{Advice: flow.AdviceFull}, 0, `!id="advice"`, offered)
+	f(guest, flow.Capacity{Advice: flow.AdviceFull, Channels: allFull}, 0, `!id="advice"`, offered)
 	reads := guest.bank.feedReads
 	if guest.get("/"); guest.bank.feedReads != reads {
 		t.Error("the feed is read twice within a second")
