@@ -68,6 +68,8 @@ func (m *incident) Verdict() verdict.Verdict {
 		v.Finding = *f
 		v.Also = []verdict.Finding{{Level: verdict.Degraded, Cause: verdict.NodeDown, Nodes: []uint32{2, 5}}}
 		v.Share, v.Line = &verdict.Share{Tried: 16_100, Paid: 1088, Seconds: 10}, &verdict.Line{Waiting: 12_000, WaitSeconds: 420}
+		v.Pending = verdict.Pending{Queued: 1170, Accepted: 2400}
+		v.TroubleSince = now.Add(-12 * time.Minute)
 		v.LastMinute.Settled, v.LastMinute.Failed, v.LastMinute.Refused = 7033, 18_072, 21_500
 	}
 	return v
@@ -168,6 +170,12 @@ func TestNowShowsVerdictAndMainChartOnALaptop(t *testing.T) {
 		o.inspect("now-rush")
 		o.goTo("/scale")
 		o.inspect("scale-rush")
+		o.goTo("/actions/capacity?capacity=6")
+		o.inspect("capacity")
+		o.goTo("/actions/level/preview?level=normal&for=no-end")
+		o.sees("#no-effect")
+		o.inspect("no-effect")
+		o.goTo("/scale")
 		o.click("#verdict .button")
 		o.sees("#confirm")
 		o.goTo("/cluster")

@@ -119,6 +119,9 @@ func (o *operator) inspect(name string) {
 		if wide := evaluate[float64](o.visitor, `document.documentElement.scrollWidth`); wide > float64(width) {
 			o.t.Errorf("%s in %s: %v pixels wide on a screen of %d", name, o.language, wide, width)
 		}
+		if broken := evaluate[[]string](o.visitor, brokenLabels); len(broken) > 0 {
+			o.t.Errorf("%s in %s at %d pixels breaks a word of %q", name, o.language, width, broken)
+		}
 		o.findsNothing(fmt.Sprintf("%s in %s at %d pixels, %s", name, o.language, width, schemes[i]))
 	}
 	if o.pictures == "" {
@@ -132,6 +135,14 @@ func (o *operator) inspect(name string) {
 		o.picture("console-"+name, p.kind, p.width, p.height, p.scheme)
 	}
 }
+
+// brokenLabels lists the labels of stacked tables that are narrower than one of their words.
+const brokenLabels = `[...document.querySelectorAll("td[data-label]")].filter(cell => {
+	const style = getComputedStyle(cell, "::before");
+	const canvas = document.createElement("canvas").getContext("2d");
+	canvas.font = style.font;
+	return (cell.dataset.label.match(/\w+/g) ?? []).some(word => canvas.measureText(word).width > parseFloat(style.width) + 1);
+}).map(cell => cell.dataset.label)`
 
 // resize changes the screen, and waits until the page has been drawn for it.
 func (o *operator) resize(width, height int64, scheme string) {
