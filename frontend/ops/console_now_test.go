@@ -152,7 +152,7 @@ func TestNow_FiguresAgreeWithTheVerdict(t *testing.T) {
 	m.now.LastMinute = &verdict.Flow{Settled: 20, Refused: 10}
 	m.now.Pending = verdict.Pending{Queued: 3, Accepted: 7}
 	saysAll(t, send(monitoredPort(t, b, m), "GET", "/", "", "").Body.String(),
-		"Paid</dt><dd>25%<small>20 of 80 who came<", "Accepted</dt><dd>7<small>not paid yet", "Queue of confirmations</dt><dd>3 people",
+		"Paid</dt><dd>25%<small>20 of 80 who came<", "Accepted, but not paid yet</dt><dd>7<", "Queue of confirmations</dt><dd>3 people",
 		"!100%", "40<small>wait about 40 s", "in line: 40 people", "!4,321")
 }
 

@@ -104,7 +104,7 @@ func TestNow_LeadsWithAllWhoCame_AlsoThoseInLineAndThoseTurnedAway(t *testing.T)
 func TestNow_DoesNotCountAcceptedPaymentsAsPaid(t *testing.T) {
 	runWithBacklog(t, func(b *Bank) {
 		b.fillBacklog(6)
-		b.consoleShows("/", "Paid 0% 0 of 5 who came", "Accepted 5 not paid yet")
+		b.consoleShows("/", "Paid 0% 0 of 5 who came", "Accepted, but not paid yet 5")
 	})
 }
 

@@ -136,6 +136,14 @@ func (m *incident) port(t *testing.T) http.Handler {
 	return port
 }
 
+// brokenWords lists the words in a table of changes that stand on two lines.
+const brokenWords = `[...document.querySelectorAll(".changes b")].flatMap(({firstChild: text}) => [...text.data.matchAll(/[a-z]+/gi)].filter(word => {
+	const range = new Range();
+	range.setStart(text, word.index);
+	range.setEnd(text, word.index + word[0].length);
+	return range.getClientRects().length > 1;
+}).map(word => word[0]))`
+
 func TestNowShowsVerdictAndMainChartOnALaptop(t *testing.T) {
 	t.Parallel()
 	monitor := new(incident)
@@ -175,6 +183,11 @@ func TestNowShowsVerdictAndMainChartOnALaptop(t *testing.T) {
 		o.goTo("/actions/level/preview?level=normal&for=no-end")
 		o.sees("#no-effect")
 		o.inspect("no-effect")
+		o.goTo("/actions/level/preview?level=emergency")
+		o.resize(320, 900, "light")
+		if broken := evaluate[[]string](o.visitor, brokenWords); len(broken) > 0 {
+			t.Errorf("on a phone, the preview breaks %q", broken)
+		}
 		o.goTo("/scale")
 		o.click("#verdict .button")
 		o.sees("#confirm")
