@@ -43,6 +43,25 @@ func (c *consoleLab) support(t *testing.T) {
 	o.click(`#case a[href^="/partners/"]`)
 	o.sees("#webhooks")
 	c.resend(t, o.glance("location.pathname"), id)
+	t.Run("by user name", c.supportByName)
+}
+
+// supportByName follows a call from a customer who has nothing but the user name.
+func (c *consoleLab) supportByName(t *testing.T) {
+	id, link := c.pay(t, "CNY", "36.00", "Tea house", "one pot", time.Hour)
+	customer := c.guest(t, "en", true)
+	customer.who = c.somebody()
+	customer.toCode(link)
+	customer.pays()
+
+	o := c.operator(t, "en", false)
+	o.goTo("/support")
+	o.fill("#q", customer.who.Username)
+	o.click("#search button")
+	o.sees("#customer")
+	o.reads(id)
+	o.reads("charged once")
+	c.inspect(t, "support-by-name", "/support?q="+url.QueryEscape(customer.who.Username))
 }
 
 func (c *consoleLab) resend(t *testing.T, partner, id string) {
