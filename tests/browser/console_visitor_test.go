@@ -140,7 +140,7 @@ func (o *operator) inspect(name string) {
 const brokenLabels = `[...document.querySelectorAll("td[data-label]")].filter(cell => {
 	const style = getComputedStyle(cell, "::before");
 	const canvas = document.createElement("canvas").getContext("2d");
-	canvas.font = style.font;
+	canvas.font = style.fontSize + " " + style.fontFamily;
 	return (cell.dataset.label.match(/\w+/g) ?? []).some(word => canvas.measureText(word).width > parseFloat(style.width) + 1);
 }).map(cell => cell.dataset.label)`
 
