@@ -31,6 +31,8 @@ type Report struct {
 	// Scheduled has the plans that begin later, by their start.
 	Scheduled []Plan  `json:"scheduled,omitempty"`
 	Grants    []Grant `json:"grants,omitempty"` // by partner
+	// Notice is what waiting customers read, or nil.
+	Notice *journal.PublishedNotice `json:"notice,omitempty"`
 	Load
 
 	// Age and Stale are set by AsOf.
@@ -88,6 +90,9 @@ type Rate struct {
 // New returns the report on a schedule and a load.
 func New(s *journal.Schedule, now journal.Millis, load Load) Report {
 	r := Report{At: now, Grants: grantsAt(s, now), Load: load}
+	if notice := s.NoticeAt(now); notice.End != 0 {
+		r.Notice = &notice
+	}
 	for i := range s.Activations {
 		a := &s.Activations[i]
 		next := Plan{Name: a.Plan.Name, Advice: a.Plan.Advice, Outage: a.Plan.Outage(), Start: a.Start, End: a.End}
@@ -116,6 +121,9 @@ func (r Report) AsOf(now journal.Millis, led bool) Report {
 	}
 	if r.Plan != nil && r.Plan.End <= now {
 		r.Plan = nil
+	}
+	if r.Notice != nil && r.Notice.End <= now {
+		r.Notice = nil
 	}
 	return r
 }

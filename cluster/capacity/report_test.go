@@ -77,7 +77,8 @@ func TestEachChannelHasItsPartAndWhatTheOtherLeaves(t *testing.T) {
 // A status report of more than 64 KiB is not sent, and the rest of it needs room too.
 func TestTheLargestReportFitsIntoAStatusReport(t *testing.T) {
 	const at = 1 << 42
-	r := Report{At: at}
+	longest := strings.Repeat("<", journal.WaitingNoticeRunes) // JSON takes six bytes for each
+	r := Report{At: at, Notice: &journal.PublishedNotice{WaitingNotice: journal.WaitingNotice{English: longest, Chinese: longest}, End: at}}
 	for range journal.CampaignsMax {
 		r.Grants = append(r.Grants, Grant{1000, journal.RateMax, journal.RateMax, at, journal.RateMax})
 	}

@@ -1398,9 +1398,10 @@ components:
           type: string
           enum: [waiting, turn, over, unknown]
           description: >
-            turn: open the address in open. over: stop polling. The payment no longer waits to be confirmed, or it gets no turn (code line-too-long);
-            the page in open tells the customer. unknown: the place cannot be looked up, and code says why.
-        code: {type: string, description: 'Why the place is unknown or refused, in one word: a code of the bank''s refusals, or not-found.'}
+            turn: open the address in open. over: stop polling. The payment no longer waits to be confirmed, it gets no turn (code line-too-long),
+            it expires during maintenance (plan), or its partner is locked out (merchant-stopped); the page in open tells the customer.
+            unknown: the place cannot be looked up, or the bank is closed for maintenance (plan), and code says which. A place is kept.
+        code: {type: string, description: 'Why the place is unknown or refused, in one word: a code of the bank''s refusals, merchant-stopped or not-found.'}
         reference: {type: string, pattern: '^[0-9A-Z]{5}-[0-9A-Z]{5}$', description: 'With code: what the bank explains the answer by.'}
         ahead: {type: integer, minimum: 0, description: 'People ahead in the same lane, without those who have been called.'}
         fromSeconds: {type: integer, minimum: 0, description: 'The turn is expected between fromSeconds and toSeconds after asOf; both are absent if nobody can say.'}
@@ -1410,6 +1411,9 @@ components:
         tooLate: {type: boolean, description: 'With over: the turn would leave no time to pay before the payment expires. Without it, line-too-long means that the wait would be longer than the bank allows.'}
         open: {type: string, description: 'The address to open now, relative to this one.'}
         lookAgainSeconds: {type: integer, minimum: 1, description: Asking sooner changes nothing.}
+        cause: {type: string, enum: [busy, outage, paused], description: 'Why the customer waits or gets no turn: too many have come, a fault, or the bank has paused payments. Only with busy is a wait given.'}
+        backAt: {type: string, format: date-time, description: When the maintenance that is in progress ends.}
+        notice: {type: string, description: "The bank's own notice, as plain text in the language of Accept-Language. Show it as it is."}
       additionalProperties: true
     ReportMonth: {type: string, pattern: '^[0-9]{4}-(0[1-9]|1[0-2])$', description: "A month in the bank's time zone."}
     ReportPartner:

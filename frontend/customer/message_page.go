@@ -28,6 +28,7 @@ type messagePage struct {
 	more      []string  // keys of further sentences
 	sentences []string  // complete sentences after those
 	place     *web.Line // makes it a waiting page, which has no way on but to wait or to cancel
+	cause     waitCause // why customers wait in line; empty on other pages
 	order     bool      // show the payment
 	cancel    bool      // show a button that cancels the payment
 	still     bool      // show no link to open the payment again, because this is its page
@@ -73,6 +74,12 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 		Paragraphs: []string{c.text(q, text, t.args...)}, Passkey: t.passkey, Done: t.done,
 	}
 	q.why = cmp.Or(whyOf(text), t.why)
+	if t.cause != "" {
+		view.Cause = c.text(q, t.cause.sentenceKey())
+	}
+	if t.place != nil || t.code != "" {
+		view.Notice = c.waitingNotice(q)
+	}
 	if t.passkey != nil {
 		c.allowScript(q, &view.Frame)
 	}
@@ -87,7 +94,8 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 	if t.order {
 		c.addOrder(q, &view)
 	}
-	if t.page == "doubt" && view.Order != nil { // it may have been paid, and then it does not expire
+	// A payment in doubt may have been paid, and then it does not expire. A waiting page has the deadline beside the wait.
+	if hidesDeadline := t.page == "doubt" || t.place != nil; hidesDeadline && view.Order != nil {
 		view.Order.Deadline = nil
 	}
 	if t.place != nil {

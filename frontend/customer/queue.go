@@ -203,7 +203,7 @@ func (c *Pages) showQueued(q *request, sent journal.Millis, queued cluster.Queue
 	if expected > 0 {
 		place.Wait = c.text(q, "queued-wait", "Wait", c.durationText(q, roundedUp(expected)))
 	}
-	t := messagePage{tone: "wait", page: "queued", place: &place, cancel: true}
+	t := messagePage{tone: "wait", page: "queued", place: &place, order: true, cancel: true}
 	if q.paused() {
 		t.text = "queued-paused"
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/frontend/edge"
 	"netbank/frontend/money"
@@ -21,24 +22,7 @@ import (
 func (c *Pages) waitingRoom(q *request) {
 	q.polls = true
 	if q.id() != "" {
-		if !c.find(q) {
-			return
-		}
-		if !q.payment.AwaitsConfirmation() {
-			if q.wantsJSON() {
-				c.writePlaceJSON(q, placeJSON{State: "over", Open: q.step("result")}, 0)
-				return
-			}
-			c.redirectToStep(q, "result", "")
-			return
-		}
-		if c.redirectIfQueued(q) { // it was confirmed, perhaps in another browser
-			if q.wantsJSON() {
-				c.writePlaceJSON(q, placeJSON{State: "over", Open: q.queuePage(c.Bank.Now())}, 0)
-			}
-			return
-		}
-		if !q.wantsJSON() && c.refuseDuringMaintenance(q) { // the place is kept
+		if !c.find(q) || !c.requireUseOfTurn(q) {
 			return
 		}
 	}
@@ -83,10 +67,63 @@ func (c *Pages) waitingRoom(q *request) {
 	c.showPlace(q, ticket.Since)
 }
 
+// requireUseOfTurn reports whether the payment could be confirmed at a turn. If not, it answers the request. A place is kept
+// all the same, because a partner can be let back in, and maintenance can end early.
+func (c *Pages) requireUseOfTurn(q *request) bool {
+	switch {
+	case q.wantsJSON():
+		return c.requireUseOfTurnJSON(q)
+	case !q.payment.AwaitsConfirmation():
+		c.redirectToStep(q, "result", "")
+		return false
+	case c.Bank.LockedOut(q.payment.Partner):
+		c.showLockedOut(q)
+		return false
+	}
+	return !c.redirectIfQueued(q) && !c.refuseDuringMaintenance(q)
+}
+
+func (c *Pages) requireUseOfTurnJSON(q *request) bool {
+	switch back := c.backAt(); {
+	case !q.payment.AwaitsConfirmation():
+		c.writePlaceJSON(q, placeJSON{State: "over", Open: q.step("result")}, 0)
+	case c.Bank.LockedOut(q.payment.Partner):
+		c.writePlaceJSON(q, placeJSON{State: "over", Code: "merchant-stopped", Open: q.step("wait")}, 0)
+	case c.redirectIfQueued(q): // it was confirmed, perhaps in another browser
+		c.writePlaceJSON(q, placeJSON{State: "over", Open: q.queuePage(c.Bank.Now())}, 0)
+	case back != 0:
+		c.writeMaintenanceJSON(q, back)
+	default:
+		return true
+	}
+	return false
+}
+
+// writeMaintenanceJSON tells an API client when the bank is back, and whether the payment lasts until then.
+func (c *Pages) writeMaintenanceJSON(q *request, back journal.Millis) {
+	code := gate.Plan.String()
+	c.countRefusal(q, code)
+	s := placeJSON{State: "unknown", Code: code, BackAt: c.at(q, back, time.RFC3339), Expires: c.at(q, q.payment.Expires, time.RFC3339)}
+	s.Notice = c.waitingNotice(q)
+	if q.payment.Expires <= back && c.certainlyUnconfirmed(q) {
+		s.State = "over"
+		s.TooLate = true
+		s.Open = q.step("wait")
+		c.writePlaceJSON(q, s, 0)
+		return
+	}
+	again := min(back.Time().Sub(c.Bank.Now().Time()), slowPollSeconds*time.Second) // operators may end it early
+	c.writePlaceJSON(q, s, max(edge.Spread(again), waiting.PollMin))
+}
+
+func (c *Pages) certainlyUnconfirmed(q *request) bool {
+	return !q.stale && !c.paying.any(q.payment.ID) && c.Bank.Unconfirmed(q.payment.ID, 0)
+}
+
 // requireUnconfirmed reports whether it is certain that no confirmation of the payment is under way. Only then may the customer
 // be told to pay in another way (invariant RefusedMeansNotCharged). If not, it leads to a page that says so and polls again.
 func (c *Pages) requireUnconfirmed(q *request) bool {
-	if q.stale || c.paying.any(q.payment.ID) || !c.Bank.Unconfirmed(q.payment.ID, 0) {
+	if !c.certainlyUnconfirmed(q) {
 		c.refuse(q, noLeader(), "")
 		return false
 	}
@@ -99,12 +136,16 @@ func (c *Pages) turnAway(q *request) {
 	c.countRefusal(q, codeLineTooLong)
 	c.recordTurnAway(q)
 	late := q.turnedAway == pageLineLate
+	cause := c.waitCause()
 	if q.wantsJSON() {
 		s := placeJSON{State: "over", Code: codeLineTooLong, TooLate: late, Expires: c.at(q, q.payment.Expires, time.RFC3339), Open: q.step("wait")}
+		s.Cause = cause
+		s.Notice = c.waitingNotice(q)
 		c.writePlaceJSON(q, s, 0)
 		return
 	}
 	t := messagePage{tone: "bad", page: q.turnedAway, code: codeLineTooLong, order: true, cancel: true, still: true, offer: c.earlyOffer(q)}
+	t.cause = cause
 	if late {
 		t.sentences = []string{c.expiresText(q)}
 	} else {
@@ -142,6 +183,10 @@ type placeJSON struct {
 	TooLate     bool   `json:"tooLate,omitempty"` // The turn would leave no time to pay.
 	Open        string `json:"open,omitempty"`    // The address to open now, to take the turn or to see what became of the payment.
 	LookAgain   int    `json:"lookAgainSeconds,omitempty"`
+
+	Cause  waitCause `json:"cause,omitempty"`
+	BackAt string    `json:"backAt,omitempty"` // The end of the maintenance that is in progress, in RFC 3339.
+	Notice string    `json:"notice,omitempty"` // The bank's own words, as plain text in the request's language.
 }
 
 func (q *request) wantsJSON() bool {
@@ -207,7 +252,7 @@ type waitEstimate struct {
 func (c *Pages) estimateWait(q *request) waitEstimate {
 	line := c.Bank.Line()
 	lane := line.Outlook(q.lane)
-	from, to, known := lane.Pace.Wait(q.ahead)
+	from, to, known := c.waitRange(q, &line)
 	o := waitEstimate{known: known, nextPoll: waiting.NextPoll(lane.BestPace(), q.ahead, rand.Float64()), slowPoll: slowPollSeconds * time.Second}
 	if q.link != "" { // no page sleeps through its last chance of a turn
 		slack := c.slack(q)
@@ -271,7 +316,7 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 	default:
 		place.Wait = c.text(q, "line-range", "From", c.durationText(q, o.from), "To", c.durationText(q, o.to))
 	}
-	t := messagePage{tone: "wait", page: "line", place: &place, cancel: true, offer: c.earlyOffer(q)}
+	t := messagePage{tone: "wait", page: "line", place: &place, cause: c.waitCause(), order: true, cancel: true, offer: c.earlyOffer(q)}
 	switch {
 	case q.link == "": // without a payment, the place is a ticket in this browser
 		t.text = "line-visit-text"
@@ -294,7 +339,7 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 
 // showPlaceJSON tells an API client the same.
 func (c *Pages) showPlaceJSON(q *request, o *waitEstimate, now journal.Millis) {
-	s := placeJSON{State: "waiting", Ahead: &q.ahead, AsOf: c.at(q, now, time.RFC3339)}
+	s := placeJSON{State: "waiting", Ahead: &q.ahead, AsOf: c.at(q, now, time.RFC3339), Cause: c.waitCause(), Notice: c.waitingNotice(q)}
 	if o.known {
 		s.FromSeconds = new(int(o.from / time.Second))
 		s.ToSeconds = new(int(o.to / time.Second))

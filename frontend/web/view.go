@@ -284,6 +284,8 @@ type Message struct {
 	Tone        string // good, bad, wait or info: selects the sign next to the heading
 	Heading     string
 	Elsewhere   string // tells a phone's user to go back to the computer; otherwise empty
+	Cause       string // why the customer waits or gets no turn; empty on other pages
+	Notice      string // the operators' own words, as plain text; empty if there are none
 	Paragraphs  []string
 	Translation *Translation // nil if the page has one language
 	Line        *Line        // nil if the page is not a waiting page
