@@ -400,6 +400,35 @@ paths:
         '404': {$ref: '#/components/responses/NoJournal'}
         '409': {description: "Nothing was changed: nobody could approve it, or a coordinator is still to be upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/notice:
+    get:
+      operationId: waitingNotice
+      summary: The notice that waiting customers read now.
+      responses:
+        '200': {description: "The notice, or an empty object.", content: {application/json: {schema: {$ref: '#/components/schemas/WaitingNotice'}}}}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NoJournal'}
+    post:
+      operationId: publishNotice
+      summary: Publish a notice to waiting customers, in place of the last one. It ends by itself.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/WaitingNoticeRequest'}}}}
+      responses: &noticeChanged
+        '200': {description: "Done; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NoJournal'}
+        '409': {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/notice/withdraw:
+    post:
+      operationId: withdrawNotice
+      summary: Take an operator's notice down. That of a plan stays until the plan ends.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/PlanReason'}}}}
+      responses: *noticeChanged
   /api/v1/retention:
     get:
       operationId: retention
@@ -1655,6 +1684,25 @@ components:
         level: &levelName {type: string, enum: [normal, reserve, emergency]}
         workers: {type: integer, minimum: 0, maximum: 1024, description: "The least number."}
         advice: &planAdvice {type: string, enum: [open, busy, prefer-mandate, full], description: "For the capacity feed. Missing: it follows from the load."}
+        noticeEn: &noticeText {type: string, maxLength: 200, description: "One line of plain text for waiting customers. A notice needs both languages."}
+        noticeZh: *noticeText
+    WaitingNotice:
+      type: object
+      additionalProperties: false
+      properties:
+        en: *noticeText
+        zh: *noticeText
+        end: {type: string, format: date-time}
+        plan: {type: string, description: "The plan that it is part of. Missing: an operator has published it."}
+    WaitingNoticeRequest:
+      type: object
+      additionalProperties: false
+      required: [en, zh, forSeconds, reason]
+      properties:
+        en: *noticeText
+        zh: *noticeText
+        forSeconds: {type: integer, minimum: 60, maximum: 86400}
+        reason: *reason
     PlanRequest:
       type: object
       additionalProperties: false

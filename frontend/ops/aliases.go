@@ -115,6 +115,8 @@ type (
 	ResolveRequest        = api.ResolveRequest
 	ResumeRequest         = api.ResumeRequest
 	Retention             = api.Retention
+	WaitingNotice         = api.WaitingNotice
+	WaitingNoticeRequest  = api.WaitingNoticeRequest
 	BankLimits            = api.BankLimits
 	TierLimits            = api.TierLimits
 	BankLimit             = api.BankLimit

@@ -113,6 +113,8 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 	f(a.ann, "activate-plan?plan=maintenance&for=1h&approval=yes", "core", "Confirmations of payments open closed", "付款确认 开放 已关闭")
 	f(a.bob, "approve-plan?activation=1", "agreed", "Advice to partners follows the load full", "给支付平台的建议 随负载而定 暂停受理")
 	f(a.ann, "end-plan?activation=1", "done", "maintenance active ended Confirmations of payments closed open", "maintenance 已启用 已结束")
+	f(a.ann, "notice-publish?notice-en=3+%3C+4&notice-zh=三小于四", "outage", "read “3 < 4”, or in Chinese “三小于四”", "将看到“三小于四”")
+	f(a.ann, "notice-withdraw?", "over", "do not see the operator's notice", "不再看到")
 	a.announce(saleID, time.Hour, 600, 300)
 	f(a.ann, "grant-campaign?tps=500，+200&campaign="+saleID, "agreed", "600 asked 0 500", "申请 300 0 200")
 	f(a.ann, "cancel-campaign?campaign="+saleID, "off", "Status partial cancelled", "状态 部分核准 已取消")

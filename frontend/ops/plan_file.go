@@ -25,7 +25,7 @@ import (
 // PlanBytesMax bounds the file of a contingency plan.
 const PlanBytesMax = 12 << 10
 
-const planKeys = "name, description, shares, redirectShare, weights, lineWaitMaxSeconds, closed, level, workers and advice"
+const planKeys = "name, description, shares, redirectShare, weights, lineWaitMaxSeconds, closed, level, workers, advice, noticeEn and noticeZh"
 
 // ReadPlan reads the YAML of a plan, in UTF-8. The values are checked when the plan is stored.
 func ReadPlan(text []byte) (p Plan, err error) {
@@ -59,10 +59,11 @@ func (r *planReader) set(p *Plan, e yamlfile.Node) {
 	case "name":
 		p.Name = r.text(e)
 	case "description":
-		if err := e.CheckText(); err != nil {
-			r.fail(e, "description %v", err)
-		}
-		p.Description = r.text(e)
+		p.Description = r.prose(e)
+	case "noticeEn":
+		p.NoticeEn = r.prose(e)
+	case "noticeZh":
+		p.NoticeZh = r.prose(e)
 	case "level":
 		p.Level = r.text(e)
 	case "advice":
@@ -96,6 +97,14 @@ func (r *planReader) text(n yamlfile.Node) string {
 		r.fail(n, "%s takes one value; if that begins with [ or {, or contains a colon, put it in quotes", n.Key)
 	}
 	return n.Text
+}
+
+// prose is text for a value that people write freely, of which YAML may take a part for its own syntax.
+func (r *planReader) prose(n yamlfile.Node) string {
+	if err := n.CheckText(); err != nil {
+		r.fail(n, "%s %v", n.Key, err)
+	}
+	return r.text(n)
 }
 
 func (r *planReader) number(n yamlfile.Node) float64 {
@@ -242,6 +251,12 @@ func storedPlan(p *Plan, known func(partner uint32) bool) (journal.Plan, error) 
 			return out, api.Invalid("problem.plan-advice", "value", api.Quote(p.Advice))
 		}
 	}
+	if p.NoticeEn != "" || p.NoticeZh != "" {
+		out.Notice, err = checkedNotice(p.NoticeEn, p.NoticeZh)
+		if err != nil {
+			return out, err
+		}
+	}
 	limits := journal.DefaultLimits()
 	if err := out.Check(&limits); err != nil {
 		return out, api.Invalid("problem.plan", "error", err)
@@ -253,6 +268,8 @@ func storedPlan(p *Plan, known func(partner uint32) bool) (journal.Plan, error) 
 func planOf(p *journal.Plan) Plan {
 	out := Plan{Name: p.Name, Description: p.Description, Workers: p.Workers, Advice: p.Advice.String(), Shares: map[string]float64{}, Weights: map[string]float64{}}
 	out.LineWaitMaxSeconds = uint32(p.LineWaitMax / 1000)
+	out.NoticeEn = p.Notice.English
+	out.NoticeZh = p.Notice.Chinese
 	for class := range gate.Class(gate.Classes) {
 		if p.HasShare[class] {
 			out.Shares[class.String()] = float64(p.Shares[class]) / journal.ShareWhole

@@ -65,6 +65,9 @@ func differences(before *Settings, after *Settings) (all sentences) {
 // planEffect describes what a plan does, and what of it this bank cannot carry out.
 func (p *port) planEffect(plan *journal.Plan, base, after *Settings) sentences {
 	effect := differences(base, after)
+	if plan.Notice != (journal.WaitingNotice{}) {
+		effect = append(effect, noticeEffect(plan.Notice))
+	}
 	if len(effect) == 0 {
 		effect = append(effect, phrase.New("effect.plan-same"))
 	}

@@ -35,9 +35,9 @@ func (*planCommand) Help() string {
   netbank plan show spare-core                    # a file to start from
   netbank plan put night.yaml --reason "agreed with the platform"
 
-A contingency plan is a named set of changes that is agreed beforehand: shares, weights, closed classes, level, workers, and the advice to partners. One
-is active at a time, for at most 24 hours. When it ends, the policy and the targets apply again as they are by then. To prolong the active
-plan without a gap, activate it again.`
+A contingency plan is a named set of changes that is agreed beforehand: shares, weights, closed classes, level, workers, the advice to partners, and a
+notice to customers. One is active at a time, for at most 24 hours. When it ends, the policy and the targets apply again as they are by then. To prolong
+the active plan without a gap, activate it again.`
 }
 
 func (o *operator) fetchPlans() (all ops.Plans, text []byte, err error) {

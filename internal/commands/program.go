@@ -63,6 +63,7 @@ type Program struct {
 	Scale    scaleCommand    `cmd:"" group:"Sale:" help:"Add or remove workers; change how many calls the core gets."`
 	Policy   policyCommand   `cmd:"" group:"Sale:" help:"Show or change who is admitted, and the core's capacity."`
 	Plan     planCommand     `cmd:"" group:"Sale:" help:"Store, preview, activate and end contingency plans."`
+	Notice   noticeCommand   `cmd:"" group:"Sale:" help:"Publish a short notice to customers who wait."`
 	Campaign campaignCommand `cmd:"" group:"Sale:" help:"List the sales that partners announce; change their grants."`
 
 	Customers customers       `cmd:"" group:"Customers and partners:" help:"Import, show, unlock, block and recover customers."`

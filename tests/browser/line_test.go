@@ -156,8 +156,8 @@ const stays = "&stay=1"
 func takesAPlace(v *visitor, language string) (comesToHisTurn func()) {
 	v.t.Helper()
 	id, link := v.queues(15, 15*time.Minute, "", map[string][]string{
-		"en":    {"You are in line", "People ahead of you", "Expected wait", "Updated", "Pause updates", "nothing has been charged"},
-		"zh-CN": {"您正在排队", "您前面的人数", "预计等待", "更新时间", "暂停自动刷新", "尚未扣款"},
+		"en":    {"You are in line", "People ahead of you", "Expected wait", "Updated", "Pause updates", "nothing has been charged", "128.00", "Demo Shop"},
+		"zh-CN": {"您正在排队", "您前面的人数", "预计等待", "更新时间", "暂停自动刷新", "尚未扣款", "128.00", "示例商店"},
 	}[language]...)
 	return func() {
 		v.t.Helper()
@@ -263,5 +263,32 @@ func TestTheLineInABrowser_AtItsLongestWait(t *testing.T) {
 		o.inspect("lanes")
 		i := &inspector{visitor: visitors[language], axe: c.axe, language: language, pictures: os.Getenv("NETBANK_SCREENSHOTS")}
 		i.look("line-full")
+	}
+}
+
+func TestTheLineInABrowser_ShowsTheBanksNotice(t *testing.T) {
+	t.Parallel()
+	browser := startBrowser(t)
+	lab := startLab(t)
+	lab.netbank(t, "policy", "set", "--core-capacity=1", "--reason=test", "--yes")
+	lab.crowd(t, 30)
+	lab.netbank(t, "policy", "set", "--close=confirm", "--reason=nobody is called, so the line stays", "--yes")
+	notices := map[string]string{"en": "We expect to be back by 20:30. <b>Please stay.</b>", "zh-CN": "预计 20:30 前恢复，请耐心等待。"}
+	lab.netbank(t, "notice", "publish", "--en", notices["en"], "--zh", notices["zh-CN"], "--reason=test", "--yes")
+	c := &consoleLab{bankLab: lab, browser: browser, axe: axe(t), address: lab.Operator.URL, token: lab.operatorToken(t)}
+	for language, cause := range map[string]string{"en": "The bank has paused payments", "zh-CN": "银行已暂停受理付款"} {
+		v := visit(t, browser, lab, language, true)
+		call(v, page.SetBypassCSP, page.SetBypassCSPParams{Enabled: true})
+		i := &inspector{visitor: v, axe: c.axe, language: language, pictures: os.Getenv("NETBANK_SCREENSHOTS")}
+		i.queues(1, 15*time.Minute, stays, cause, notices[language])
+		i.keepUpdating()
+		i.lookAtWaiting("line-notice")
+
+		o := c.operator(t, language, true)
+		o.goTo("/plans")
+		o.reads(notices[language])
+		o.inspect("plans-notice")
+		o.goTo("/actions/notice-publish")
+		o.inspect("notice-form")
 	}
 }

@@ -23,6 +23,9 @@ type Plan struct {
 	Advice        string             `json:"advice,omitempty"`  // for the capacity feed
 
 	LineWaitMaxSeconds uint32 `json:"lineWaitMaxSeconds,omitempty"`
+	// NoticeEn and NoticeZh are shown to waiting customers. A plan has both or neither.
+	NoticeEn string `json:"noticeEn,omitempty"`
+	NoticeZh string `json:"noticeZh,omitempty"`
 }
 
 // YAML returns the plan as a file that ReadPlan reads.

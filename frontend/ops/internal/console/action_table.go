@@ -22,6 +22,7 @@ var actions = []action{
 	{name: "activate-plan", page: "/plans", plan: planActivate, fields: activateFields},
 	{name: "approve-plan", page: "/plans", plan: planOnActivation("approve"), fields: []field{activationField}},
 	{name: "end-plan", page: "/plans", plan: planOnActivation("deactivate"), fields: []field{activationField}},
+	{name: "notice-publish", page: "/plans", plan: planPublishNotice, fields: noticeFields},
 	{name: "grant-campaign", page: "/calendar", plan: planGrant, fields: grantFields},
 	{name: "cancel-campaign", page: "/calendar", plan: planCancelCampaign, fields: []field{campaignField}, danger: true},
 	{name: "drain", page: "/cluster", plan: planDrain(true), fields: []field{nodeField, {name: "force", kind: fieldCheckbox}}},

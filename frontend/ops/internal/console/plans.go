@@ -19,6 +19,7 @@ type plansView struct {
 	Active      bool
 	Activations []activationView
 	Plans       []planView
+	Notice      api.WaitingNotice
 }
 
 type activationView struct {
@@ -39,6 +40,9 @@ func (p *Console) plansPage(w http.ResponseWriter, r *http.Request) {
 	var all api.Plans
 	who, l := p.accountOf(r), p.locale(r)
 	v := plansView{Problem: p.get(r, "/api/v1/plans", &all), MayAct: who.MayAct}
+	if v.Problem == nil {
+		v.Problem = p.get(r, "/api/v1/notice", &v.Notice)
+	}
 	v.Active = all.Active != nil
 	for _, a := range all.Activations() {
 		state := all.StateOf(&a)
