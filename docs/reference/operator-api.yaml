@@ -1549,7 +1549,7 @@ components:
       additionalProperties: false
       required: [verb, dryRun, effect]
       properties:
-        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, limits, reset-factors, close-disagreement, release-hold, release-backlog, block, unblock, recover, reset-code, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, import-mandates, allow-widening, remove-customer, readmit-customer, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
+        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, limits, reset-factors, close-disagreement, release-hold, release-backlog, block, unblock, recover, reset-code, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, import-mandates, allow-widening, remove-customer, readmit-customer, retention, notice-publish, notice-withdraw, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
         dryRun: {type: boolean}
         effect: {type: array, items: {type: string}, description: "What happens, in sentences."}
         recovery:

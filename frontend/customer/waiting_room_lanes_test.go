@@ -26,7 +26,8 @@ func (h *fixture) closeWithLanes(commonTier uint8, places int) {
 
 func TestFairLine_EachLaneIsToldItsOwnWait(t *testing.T) {
 	withBank(t, func(t *testing.T, h *fixture, v *browser) {
-		h.bank.Must(&journal.Command{Body: &command.Command_PutPartner{PutPartner: &command.PutPartner{Id: 2, Name: "Hospital"}}})
+		hospital := &command.PutPartner{Id: 2, Name: "Hospital", Fingerprints: [][]byte{[]byte("the hospital's own certificate 2")}}
+		h.bank.Must(&journal.Command{Body: &command.Command_PutPartner{PutPartner: hospital}})
 		h.closeWithLanes(0, 60)
 		h.crowd(60)
 		f := func(partner uint32, lifetime time.Duration) placeJSON {

@@ -176,6 +176,8 @@ policy ann : <b>$HOME</b> `+"`x`"+` y
 plan-proposed ann : core
 plan ann bob: core
 plan-deactivate ann : done
+notice-publish ann : outage
+notice-withdraw ann : over
 campaign-grant ann : agreed
 campaign-cancel ann : off
 resolve ann : ticket 1

@@ -75,9 +75,15 @@ func checkPlanContract(c *contract) {
 	f(approve, "2", is(reason), func() { c.check(h, "POST", approve, "", reason, 409) })
 	f(deactivate, "2", is(reason), func() { c.check(h, "POST", deactivate, "", reason, 404) })
 	f(remove, "", is(reason), func() { c.check(h, "POST", remove, "", reason, 409) })
-	c.check(h, "GET", plans, "", "", 401, "Authorization", "Bearer x")
-	c.check(h, "GET", plans, "", "", 403, "Host", "rebound.example")
-	c.check(clusterPort(c.t, &fakeBank{worker: true}, three()), "GET", plans, "", "", 404)
+	const notice = "/api/v1/notice"
+	showNotice := func() { c.check(h, "GET", notice, "", "", 200) }
+	f(notice, "", is(`{"en":"Soon","zh":"快","forSeconds":60,"reason":"x"}`), showNotice)
+	f(notice+"/withdraw", "", is(reason), showNotice)
+	for _, path := range []string{plans, notice} {
+		c.check(h, "GET", path, "", "", 401, "Authorization", "Bearer x")
+		c.check(h, "GET", path, "", "", 403, "Host", "rebound.example")
+		c.check(clusterPort(c.t, &fakeBank{worker: true}, three()), "GET", path, "", "", 404)
+	}
 }
 
 func TestPlans_TheThreeShippedOnesSayWhatTheyChange(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"netbank/internal/cli"
 )
 
-const description = `A bank's net-banking front end: the login and confirmation pages in front of the core banking system.
+const description = `A bank's net-banking front end: login and confirmation in front of its core.
 
 Examples:
   netbank init --hosts 10.0.0.1,10.0.0.2,10.0.0.3
