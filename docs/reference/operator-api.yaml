@@ -95,9 +95,11 @@ paths:
     get:
       operationId: supportPage
       summary: Look up a customer's reference. A page for customer support; the browser asks for the token as a password, with any user name.
-      description: The same as /api/v1/support/{reference}. Each look-up is logged.
+      description: Shows what /api/v1/support/{reference} and /api/v1/support answer. Each look-up is logged.
       security: [{token: []}, {supportToken: []}, {supportPassword: []}, {clientCertificate: []}]
-      parameters: [{name: reference, in: query, description: "The number of a payment or mandate, or the reference at the foot of a customer's page.", schema: {type: string}}]
+      parameters:
+        - {name: q, in: query, description: "Taken for a reference or number, a user name, an order number and a core reference in turn, until something is found.", schema: {type: string}}
+        - {name: reference, in: query, description: "The number of a payment or mandate, or the reference at the foot of a customer's page.", schema: {type: string}}
       responses:
         '200': {$ref: '#/components/responses/Page'}
         '400': {$ref: '#/components/responses/Page'}
@@ -1042,8 +1044,8 @@ paths:
       parameters:
         - {name: order, in: query, description: "The shop's order number (endToEndIdentification), in capital or small letters.", schema: {type: string}}
         - {name: rrn, in: query, description: "The core's reference: field 37 of the request or of the answer.", schema: {type: string}}
-        - {name: customer, in: query, description: "A user name. Finds the payments in the backlog, and the payments, debits and refunds that were granted, about 20 at a time.", schema: {type: string}}
-        - {name: day, in: query, description: "Only payments created on this day in the bank's time zone; for a customer, those granted on it, or accepted on it and still waiting.", schema: {type: string, format: date}}
+        - {name: customer, in: query, description: "A user name. Finds the payments whose confirmation waits in the queue or in the backlog, and then the payments, debits and refunds that were granted, about 20 at a time. A payment that is not confirmed yet belongs to no customer.", schema: {type: string}}
+        - {name: day, in: query, description: "Only payments created on this day in the bank's time zone; for a customer, those granted on it, or still waiting and accepted or created on it.", schema: {type: string, format: date}}
         - {name: next, in: query, description: "`next` of the previous answer of the same search.", schema: {type: string}}
       responses:
         '200': {description: "The payments, which may be none.", content: {application/json: {schema: {$ref: '#/components/schemas/Found'}}}}
@@ -1460,6 +1462,7 @@ components:
         endToEndIdentification: {type: string}
         rrn: {type: string}
         created: {type: string, format: date-time}
+        uncertain: {type: boolean, description: "It is not known whether the customer is charged. With the status RCVD, a confirmation waits in the queue."}
     Phrase:
       type: object
       description: >-

@@ -145,6 +145,7 @@ var noEffectKeys = []string{
 	"effect.target-same", "effect.ceiling-same", "effect.capacity-binds", "effect.policy-same", "effect.settings-same",
 	"effect.has-vote", "effect.drained-already", "effect.not-drained", "effect.leads-already", "effect.rotating",
 	"effect.import-allowed", "effect.revoked-already", "effect.webhooks-on-already", "effect.not-blocked", "effect.not-locked",
+	"effect.notice-none",
 }
 
 func saysNoEffect(sentence *phrase.Phrase) bool {
