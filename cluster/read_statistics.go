@@ -52,5 +52,9 @@ func (r *remoteReader) extract(partner journal.PartnerID, first, next journal.Da
 // statistics answers a worker's PartnerExtract.
 func (r *readSession) statistics(days *wire.Days, t *wire.Told) {
 	x, _ := r.n.reader.extract(journal.PartnerID(days.GetPartner()), journal.Day(days.GetFirst()), journal.Day(days.GetNext()))
-	t.Statistics, t.Denied = x.Encode(), x.Denied[:]
+	if r.version < journal.VersionSaleDay { // it would take the waits for damage
+		x.WaitsSince = 0
+	}
+	t.Statistics = x.Encode()
+	t.Denied = x.Denied[:]
 }

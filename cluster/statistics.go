@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 )
@@ -54,10 +55,14 @@ type refusalKey struct {
 
 // CountRefusal counts a request that this node has refused. partner is a partner that exists, or 0 if it is not known.
 // payment is the payment whose customer was refused; it is zero if there is none, or if it is not known. A refusal with a
-// partner and without a payment counts as an offered payment that was not created.
+// partner and without a payment counts as an offered payment that was not created. RefusedBusy counts as unavailable or closed
+// while no payment of that kind can reach the core.
 func (n *Node) CountRefusal(partner journal.PartnerID, kind journal.Kind, refusal journal.Refusal, payment journal.PaymentID) {
 	if !n.cfg.Statistics || kind >= journal.Channels || refusal >= journal.Refusals {
 		return
+	}
+	if refusal == journal.RefusedBusy {
+		refusal = n.whyBusy(kind)
 	}
 	r := &n.refusals
 	r.lock.Lock()
@@ -81,6 +86,22 @@ func (n *Node) CountRefusal(partner journal.PartnerID, kind journal.Kind, refusa
 	case payment != journal.PaymentID{} && len(r.payments) < RefusedPaymentsMax:
 		r.payments[payment] = struct{}{}
 	}
+}
+
+// whyBusy returns why there is no room for a kind of payment. Lines and queues also fill up when payments have stopped, and more
+// capacity would not help then.
+func (n *Node) whyBusy(kind journal.Kind) journal.Refusal {
+	class := gate.Express
+	if kind == journal.KindRedirect {
+		class = gate.Confirm
+	}
+	switch stop, _ := n.Refused(class); stop.Reason {
+	case gate.Stalled, gate.Breaker, gate.NoLeader:
+		return journal.RefusedUnavailable
+	case gate.Plan:
+		return journal.RefusedClosed
+	}
+	return journal.RefusedBusy
 }
 
 // take removes as much as fits into one command, or returns nil if there is nothing. more says that something is left.

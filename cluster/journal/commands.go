@@ -99,7 +99,7 @@ var commandTable = indexByBody(
 
 	// Admission: the waiting room's line and the concurrency limit.
 	row((*Command).GetArrive, (*Machine).arrive, Version, needsNothing, ofPayment),
-	row((*Command).GetEnter, (*Machine).enter, Version, needsNothing, ofPayment),
+	row((*Command).GetEnter, (*Machine).enter, Version, enterNeeds, ofPayment),
 	row((*Command).GetMoveLine, (*Machine).moveLine, Version, moveLineNeeds, noSubject),
 	row((*Command).GetRecordCoreProfile, (*Machine).recordCoreProfile, VersionStatistics, coreProfileNeeds, noSubject),
 	row((*Command).GetRecordSeats, (*Machine).recordSeats, VersionRush, needsNothing, noSubject),

@@ -448,6 +448,9 @@ const (
 // keyProviderCustomers holds how many customers sign in at the identity provider.
 const keyProviderCustomers = 'H'
 
+// keyWaits alone holds since when waits in line are counted; + day + partner: Waits.
+const keyWaits = 'a'
+
 // MayBeMissing reports whether look-ups of such a key of the Store often find nothing. The record of a customer is there,
 // because only the import of a new one looks it up for a customer who is not known.
 func MayBeMissing(key []byte) bool { return key[0] != keyCustomer }

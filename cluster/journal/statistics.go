@@ -188,9 +188,12 @@ func (m *Machine) recordMinute(c *command.RecordMinute, out *Result) {
 	if m.version >= VersionRevisions {
 		m.needs(VersionRevisions) // see today
 	}
+	if m.version >= VersionSaleDay {
+		m.beginWaits()
+	}
 }
 
-func minuteNeeds(*command.RecordMinute) versions { return effectiveFrom(VersionRevisions) }
+func minuteNeeds(*command.RecordMinute) versions { return effectiveFrom(VersionSaleDay) }
 
 // closeMinute moves the counts of a minute that has ended to the Store.
 func (m *Machine) closeMinute() {

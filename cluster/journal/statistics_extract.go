@@ -29,6 +29,9 @@ type Extract struct {
 	Recent []Millis
 	// Denied counts what the risk check has denied on these days. Payments and debits are among CauseBlocked, too. Encode leaves it out.
 	Denied Denials
+	// Waits are the waits in line that ended on these days, as far as that was after WaitsSince.
+	Waits      Waits
+	WaitsSince Millis // when the counting of waits began; 0 if it has not
 }
 
 // RecordableFrom returns the start of the earliest minute whose condition may still be recorded at a moment.
@@ -47,6 +50,7 @@ func (s Statistics) Extract(partner PartnerID, first, next Day) Extract {
 	if x.Since == 0 {
 		return x
 	}
+	x.WaitsSince = s.m.waitsSince()
 	var most uint64
 	for d := max(first, 0); d < next && d-first < ExtractDaysMax; d++ {
 		own, counted := s.row(partner, dayKey(d, partner), dayKey(s.Today(), partner))
@@ -57,6 +61,7 @@ func (s Statistics) Extract(partner PartnerID, first, next Day) Extract {
 		for kind, n := range s.denials(d, partner) {
 			x.Denied[kind] += n
 		}
+		x.Waits.add(s.m.storedWaits(d, partner))
 		if created := own.Channels.Sum().Created; created > most {
 			most, x.Busiest = created, d
 		}
@@ -105,7 +110,7 @@ func (s Statistics) AddDay(d Day, sums map[PartnerID]Tally) {
 	}
 }
 
-// Encode returns the form in which an extract is sent to a worker.
+// Encode returns the form in which an extract is sent to a worker. One from before VersionSaleDay can read it only if WaitsSince is 0.
 func (x *Extract) Encode() []byte {
 	b := appendUints([]byte{statisticsFormat}, uint64(x.At), uint64(x.Since), uint64(x.Offset+utcOffsetMax), uint64(x.Busiest))
 	for _, rows := range [...][]Row{x.Days, x.Hours} {
@@ -120,6 +125,9 @@ func (x *Extract) Encode() []byte {
 	for _, start := range x.Recent {
 		b = appendUints(b, uint64(start))
 	}
+	if x.WaitsSince != 0 {
+		b = appendWaits(appendUints(b, uint64(x.WaitsSince)), &x.Waits)
+	}
 	return b
 }
 
@@ -133,6 +141,11 @@ func DecodeExtract(b []byte) (Extract, error) {
 	x.Days, x.Hours = p.rows(ExtractDaysMax), p.rows(uint64((day+2*extractMargin)/hour))
 	for range p.atMost(uint64(RecordWithin/minute) + 1) {
 		x.Recent = append(x.Recent, p.millis())
+	}
+	if len(p.rest) > 0 {
+		x.WaitsSince = p.millis()
+		x.Waits = p.waits()
+		p.bad = p.bad || x.WaitsSince == 0
 	}
 	if format != statisticsFormat || p.bad || len(p.rest) > 0 || !slices.IsSorted(x.Recent) {
 		return Extract{}, errExtract

@@ -9,6 +9,13 @@ func FuzzDecodeExtract(f *testing.F) {
 	row := Row{Day: 20_768, Partner: 7, PeakOffered: Peak{minute, 3}, Minutes: [Conditions]uint64{ConditionOpen: 1440}}
 	row.Channels[KindDebit].Ended[CauseSettled] = 300
 	x := Extract{At: 9 * minute, Since: 1, Offset: -5 * 3600, Days: []Row{row}, Busiest: row.Day, Hours: []Row{{Start: hour}}, Recent: []Millis{7 * minute, 8 * minute}}
+	withWaits := x
+	withWaits.WaitsSince = 2
+	withWaits.Waits = Waits{Buckets: [WaitBuckets]uint64{3, 4}, Sum: 9000}
+	if got, err := DecodeExtract(withWaits.Encode()); err != nil || !reflect.DeepEqual(got, withWaits) {
+		f.Fatalf("%+v, %v", got, err)
+	}
+	f.Add(withWaits.Encode())
 	whole := x.Encode()
 	if got, err := DecodeExtract(whole); err != nil || !reflect.DeepEqual(got, x) {
 		f.Fatalf("%+v, %v", got, err)

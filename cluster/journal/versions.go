@@ -40,7 +40,7 @@ const (
 	VersionProvider   = 29 // customers sign in at the bank's identity provider; the policy states its rate
 	VersionIdentity   = 30 // a recovery at the provider leaves a block of its own; an id that has changed hands does not move there
 	VersionBacklog    = 31 // a confirmed payment can wait in the journal
-	VersionSaleDay    = 32 // operators and plans publish a notice to waiting customers
+	VersionSaleDay    = 32 // operators and plans publish a notice to waiting customers; waits in line are counted
 	VersionNewest     = VersionSaleDay
 )
 

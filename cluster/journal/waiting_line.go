@@ -128,18 +128,28 @@ func (m *Machine) enter(c *command.Enter, out *Result) {
 	hasTurn := r.place != 0 && m.called(r)
 	mustWait := m.line.closed && !hasTurn
 	enteredLately := r.place.entered() != 0 && m.now-r.place.entered() < PassIdle
+	// A wait also ends when the line opens. Earlier versions did not note that.
+	endsWait := r.place != 0 && r.place.entered() == 0 && m.version >= VersionSaleDay
+	needsNoTurn := !m.line.closed && !endsWait
 	switch {
 	case !r.awaitsConfirmation() || r.expires <= m.now || mustWait:
 		m.answer(NotAllowed, out)
-	case !m.line.closed || enteredLately:
+	case needsNoTurn || enteredLately:
 		m.answer(Done, out)
 	default:
+		if endsWait {
+			m.countWait(r)
+		}
 		r.place = r.place.enter(m.now)
 		m.open.cells.edit(m.found.slot).place = r.place
-		m.line.entered++
+		if m.line.closed {
+			m.line.entered++
+		}
 		m.answer(Done, out)
 	}
 }
+
+func enterNeeds(*command.Enter) versions { return effectiveFrom(VersionSaleDay) }
 
 // enterVisitor lets in a visitor without a payment, who has only a sealed ticket with the time of the first visit. Only
 // journals of older versions, in which tickets took turns, contain this command.

@@ -70,6 +70,9 @@ func (c *crowdedLine) enter() {
 	if (got.Verdict == Done) != may {
 		c.t.Fatalf("Enter got the verdict %v; called %v, has a place %v, line closed %v", got.Verdict, c.called[id], placed, c.closed)
 	}
+	if _, entered := c.entered[id]; may && placed && !c.closed && !entered { // the wait ends without a turn
+		c.entered[id] = c.b.now
+	}
 	if may && c.closed {
 		if last, ok := c.entered[id]; !ok || c.b.now-last >= PassIdle+second {
 			c.turns++

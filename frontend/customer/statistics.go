@@ -1,8 +1,11 @@
 package customer
 
 import (
+	"time"
+
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
 	"netbank/frontend/internal/refusals"
 )
 
@@ -57,4 +60,19 @@ func (c *Pages) countAdmitted(q *request) {
 	} else {
 		c.withoutSession.Add(1)
 	}
+	c.countWaitAtOpenLine(q)
+}
+
+// countWaitBudget is how long a customer may be kept for the sake of the statistics.
+const countWaitBudget = time.Second
+
+// countWaitAtOpenLine tells the journal of a wait that has ended because the line has opened. It learns of the others from their turns.
+func (c *Pages) countWaitAtOpenLine(q *request) {
+	ticket, has := c.pass(q)
+	if !has || ticket.In || c.Bank.Line().Closed {
+		return
+	}
+	id := q.payment.ID
+	enter := &command.Command_Enter{Enter: &command.Enter{PaymentId: id[:]}}
+	_, _ = c.Bank.Submit(&journal.Command{Body: enter}, time.Now().Add(countWaitBudget)) // the customer is let in all the same
 }

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"encoding/binary"
 	"testing"
 	"time"
@@ -19,6 +20,7 @@ type bank struct {
 	now      journal.Millis
 	commands uint64
 	session  journal.Epoch
+	version  uint32 // of its batches; 0: the newest
 }
 
 // newBank begins to count at a time such as "2026-11-01 00:00:00".
@@ -46,7 +48,7 @@ func (b *bank) offset() int32 { return int32(journal.OffsetOf(b.now.Time().In(b.
 
 func (b *bank) apply(all ...*journal.Command) []journal.Result {
 	b.t.Helper()
-	results, _, err := b.m.Apply(1, &journal.Batch{Version: journal.VersionNewest, Term: 1, StampMs: int64(b.now), Commands: all}, nil, nil)
+	results, _, err := b.m.Apply(1, &journal.Batch{Version: cmp.Or(b.version, journal.VersionNewest), Term: 1, StampMs: int64(b.now), Commands: all}, nil, nil)
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -36,6 +36,7 @@ func build(m Month, x *journal.Extract, zone *time.Location) *Report {
 	}
 	total := month.Sum()
 	r.Total, r.Causes, r.Refusals, r.Latency = outcomesOf(total), causesOf(&month), refusalsOf(&month), latencyOf(&total)
+	r.Waits = waitsOf(x, r.To)
 	r.addDenials(x.Denied)
 	for kind, t := range month {
 		r.Channels = append(r.Channels, ChannelOutcomes{journal.Kind(kind).String(), outcomesOf(t)})
@@ -65,6 +66,7 @@ func outcomesOf(t journal.Tally) Outcomes {
 		Created: t.Created, Ended: t.Finished(), Settled: t.Of(journal.GroupSettled), Technical: t.Of(journal.GroupTechnical),
 		HeldUp: t.Of(journal.GroupHeldUp), Business: t.Of(journal.GroupBusiness), Abandoned: t.Of(journal.GroupAbandoned),
 		SuccessRate: rate(t.Success()), BankSuccessRate: rate(t.BankSuccess()), Refusals: t.Refusals(),
+		NotCreated: t.NotCreated, RequestSuccessRate: ratio(t.Of(journal.GroupSettled), t.Finished()+t.NotCreated),
 	}
 }
 
@@ -116,8 +118,14 @@ func refusalsOf(b *journal.ByChannel) Refusals {
 }
 
 func latencyOf(t *journal.Tally) Latency {
-	l, upper := Latency{Percentiles: []Percentile{}}, journal.LatencyBounds()
-	for i, n := range t.Latency {
+	bounds := journal.LatencyBounds()
+	return histogramOf(t.Latency[:], bounds[:], t.LatencySum)
+}
+
+// histogramOf describes times by their counts in buckets, the upper bounds of all buckets but the last, and their sum.
+func histogramOf(counts []uint64, upper []journal.Millis, sumMs uint64) Latency {
+	l := Latency{Percentiles: []Percentile{}}
+	for i, n := range counts {
 		b := Bucket{Count: n}
 		if i > 0 {
 			b.AboveMs = int64(upper[i-1])
@@ -125,13 +133,15 @@ func latencyOf(t *journal.Tally) Latency {
 		if i < len(upper) {
 			b.AtMostMs = new(int64(upper[i]))
 		}
-		l.Buckets, l.Count = append(l.Buckets, b), l.Count+n
+		l.Buckets = append(l.Buckets, b)
+		l.Count += n
 	}
-	l.MeanMs = ratio(t.LatencySum, l.Count)
+	l.MeanMs = ratio(sumMs, l.Count)
 	for _, perMille := range []uint64{500, 900, 990, 999} {
 		var below uint64
 		for _, b := range l.Buckets {
-			if below += b.Count; below > 0 && below*1000 >= l.Count*perMille { // the nearest-rank method
+			below += b.Count
+			if below > 0 && below*1000 >= l.Count*perMille { // the nearest-rank method
 				l.Percentiles = append(l.Percentiles, Percentile{float64(perMille) / 10, b.Bounds})
 				break
 			}

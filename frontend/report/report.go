@@ -28,6 +28,7 @@ type Report struct {
 	Refusals     Refusals          `json:"refusals"`
 	Denials      Denials           `json:"denials"`
 	Latency      Latency           `json:"latency"`
+	Waits        *Waits            `json:"waits"`        // nil: they were not recorded
 	Availability Availability      `json:"availability"` // of the bank, also in a partner's report
 	PeakOffered  *Peak             `json:"peakOffered,omitempty"`
 	PeakSettled  *Peak             `json:"peakSettled,omitempty"`
@@ -55,6 +56,9 @@ type Outcomes struct {
 	SuccessRate     *float64 `json:"successRate"`     // of Ended
 	BankSuccessRate *float64 `json:"bankSuccessRate"` // of Settled, Technical and HeldUp
 	Refusals        uint64   `json:"refusals"`        // requests, not payments
+	NotCreated      uint64   `json:"notCreated"`      // part of Refusals: requests for a new payment
+	// RequestSuccessRate is of Ended and NotCreated. A refused debit never becomes a payment, so no other rate shows it.
+	RequestSuccessRate *float64 `json:"requestSuccessRate"`
 }
 
 // ChannelOutcomes are the outcomes of one channel: redirect, debit or refund.
@@ -111,7 +115,7 @@ type Denials struct {
 	Passkeys uint64 `json:"passkeys"`
 }
 
-// Refusals counts refused requests. They are in no success rate, because each retry counts again.
+// Refusals counts refused requests. Each retry counts again.
 type Refusals struct {
 	Count      uint64    `json:"count"`
 	NotCreated uint64    `json:"notCreated"` // part of Count: requests for a new payment
@@ -124,7 +128,7 @@ type Refusal struct {
 	Count
 }
 
-// Latency is the time from a payment's grant to its end.
+// Latency is the time from a payment's grant to its end or, as a part of Waits, the time in line.
 type Latency struct {
 	Count       uint64       `json:"count"`
 	MeanMs      *float64     `json:"meanMs"`

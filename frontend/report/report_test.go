@@ -36,7 +36,9 @@ func TestSuccessRates_OfTheWorkedExample(t *testing.T) {
 	if rates := fmt.Sprintf("%.1f %.1f", 100**got.SuccessRate, 100**got.BankSuccessRate); rates != "90.0 96.8" {
 		t.Errorf("the rates are %s", rates)
 	}
-	got.SuccessRate, got.BankSuccessRate = nil, nil
+	got.SuccessRate = nil
+	got.BankSuccessRate = nil
+	got.RequestSuccessRate = nil
 	if want := (Outcomes{Created: 1000, Ended: 1000, Settled: 900, Technical: 20, HeldUp: 10, Business: 30, Abandoned: 40, Refusals: 500}); got != want {
 		t.Errorf("%+v\nwant %+v", got, want)
 	}

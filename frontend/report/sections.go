@@ -10,7 +10,7 @@ import (
 
 // sections lists the sections in their order. A function returns nil if the report has nothing for it.
 var sections = []func(*Report, words) *section{
-	summary, amounts, days, channels, causes, denials, partners, campaigns, refusals, latency, availability, busiestDay,
+	summary, amounts, days, channels, causes, denials, partners, campaigns, refusals, waits, latency, availability, busiestDay,
 }
 
 func (r *Report) document(l Language) *document {
@@ -34,6 +34,9 @@ func (r *Report) document(l Language) *document {
 	if r.CountedSince.After(r.From) {
 		d.Notices = append(d.Notices, w.f("notice.partial", moment(r.CountedSince).Text))
 	}
+	if r.waitsBeganLate() {
+		d.Notices = append(d.Notices, w.f("notice.waits", moment(r.Waits.Since).Text))
+	}
 	d.Facts = []figure{
 		{Label: w.T("period"), Value: label(r.From.Format(time.DateOnly) + " – " + r.To.Add(-time.Second).Format(time.DateOnly))},
 		{Label: w.T("status"), Value: label(status)},
@@ -51,12 +54,17 @@ func (r *Report) document(l Language) *document {
 
 func summary(r *Report, w words) *section {
 	t := &r.Total
-	s := &section{ID: "summary", Notes: w.all("summary.rates summary.counting"), Figures: []figure{
+	s := &section{ID: "summary", Notes: w.all("summary.rates summary.requests summary.counting"), Figures: []figure{
 		{w.T("success"), percent(t.SuccessRate), w.f("summary.of", count(t.Ended).Text)},
 		{w.T("bank-success"), percent(t.BankSuccessRate), w.f("summary.of-bank", count(t.Settled+t.Technical+t.HeldUp).Text)},
+		{w.T("request-success"), percent(t.RequestSuccessRate), w.f("summary.of-requests", count(t.Ended+t.NotCreated).Text)},
 		{w.T("group.settled"), count(t.Settled), w.f("summary.created", count(t.Created).Text)},
 		{w.T("availability"), percent(r.Availability.Rate), w.f("summary.unavailable", count(r.Availability.Unavailable).Text)},
 	}}
+	if r.Waits != nil && r.Waits.Count > 0 {
+		median := r.Waits.Percentiles[0]
+		s.Figures = append(s.Figures, figure{w.T("summary.wait"), label(median.limit()), w.f("summary.waited", count(r.Waits.Count).Text)})
+	}
 	peak := func(key string, p *Peak) {
 		if p != nil {
 			s.Figures = append(s.Figures, figure{w.T(key), count(p.Count), moment(p.Minute).Text})
@@ -69,13 +77,13 @@ func summary(r *Report, w words) *section {
 
 // outcomesTable begins a table whose rows are added with addOutcomes.
 func outcomesTable(w words, caption, first string) *table {
-	const columns = " success bank-success created group.settled group.technical group.held-up group.business group.abandoned refused"
+	const columns = " success bank-success created group.settled group.technical group.held-up group.business group.abandoned refused request-success"
 	return &table{Caption: caption, Columns: w.all(first + columns)}
 }
 
 func (t *table) addOutcomes(o *Outcomes, first ...cell) {
 	t.Rows = append(t.Rows, append(first, percent(o.SuccessRate), percent(o.BankSuccessRate), count(o.Created),
-		count(o.Settled), count(o.Technical), count(o.HeldUp), count(o.Business), count(o.Abandoned), count(o.Refusals)))
+		count(o.Settled), count(o.Technical), count(o.HeldUp), count(o.Business), count(o.Abandoned), count(o.Refusals), percent(o.RequestSuccessRate)))
 }
 
 // addByChannel adds a row that ends with channelColumns.
@@ -190,7 +198,15 @@ func latency(r *Report, w words) *section {
 	if l.MeanMs == nil {
 		return &section{ID: "latency", Notes: w.all("latency.none")}
 	}
-	s := &section{ID: "latency", Notes: w.all("latency.note"), Figures: []figure{{Label: w.T("latency.mean"), Value: label(duration(*l.MeanMs))}}}
+	s := &section{ID: "latency"}
+	s.addHistogram(w, l, "payments")
+	return s
+}
+
+// addHistogram adds the figures, the table and the note of times, of which there must be some. counted is the key of what has taken them.
+func (s *section) addHistogram(w words, l *Latency, counted string) {
+	s.Notes = w.all(s.ID + ".note")
+	s.Figures = append(s.Figures, figure{Label: w.T("latency.mean"), Value: label(duration(*l.MeanMs))})
 	for _, p := range l.Percentiles {
 		f := figure{Label: w.f("latency.percentile", p.Percentile), Value: label(p.limit())}
 		if p.AboveMs > 0 && p.AtMostMs != nil {
@@ -198,15 +214,15 @@ func latency(r *Report, w words) *section {
 		}
 		s.Figures = append(s.Figures, f)
 	}
-	t := &table{Caption: w.T("latency.table"), Columns: w.all("latency payments share latency.cumulative"), Long: true}
+	t := &table{Caption: w.T(s.ID + ".table"), Columns: w.all(s.ID + " " + counted + " share latency.cumulative"), Long: true}
 	var below uint64
 	for _, b := range l.Buckets {
-		if below += b.Count; b.Count > 0 {
+		below += b.Count
+		if b.Count > 0 {
 			t.Rows = append(t.Rows, []cell{label(b.String()), count(b.Count), percent(ratio(b.Count, l.Count)), percent(ratio(below, l.Count))})
 		}
 	}
 	s.Tables = []*table{t}
-	return s
 }
 
 func availability(r *Report, w words) *section {

@@ -70,6 +70,8 @@ func (b *Bank) PartnerExtract(partner journal.PartnerID, first, _ journal.Day) (
 		return x, nil
 	}
 	x.Busiest = first + 10
+	x.WaitsSince = x.Since
+	x.Waits = saleWaits()
 	for day := 1; day <= 30; day++ {
 		row := journal.Row{Day: first + journal.Day(day-1), Partner: partner, Minutes: minutesOf(day)}
 		for hour := range 24 {
@@ -90,6 +92,15 @@ func (b *Bank) PartnerExtract(partner journal.PartnerID, first, _ journal.Day) (
 		x.Days = append(x.Days, row)
 	}
 	return x, nil
+}
+
+func saleWaits() (w journal.Waits) {
+	bounds := journal.WaitBounds()
+	for i, n := range [...]uint64{2, 3, 5, 9, 12, 14, 30, 42, 55, 80, 70, 31, 9, 1} {
+		w.Buckets[i] = n
+		w.Sum += n * uint64(bounds[i]) * 9 / 10
+	}
+	return w
 }
 
 func minutesOf(day int) (m [journal.Conditions]uint64) {
