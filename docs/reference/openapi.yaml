@@ -1437,7 +1437,9 @@ components:
         abandoned: {type: integer, description: "Other expiries and cancellations."}
         successRate: {$ref: '#/components/schemas/ReportRate', description: "settled / ended"}
         bankSuccessRate: {$ref: '#/components/schemas/ReportRate', description: "settled / (settled + technical + heldUp)"}
-        refusals: {type: integer, description: "Refused requests. Each retry counts again, so they are in no rate."}
+        refusals: {type: integer, description: "Refused requests. Each retry counts again."}
+        notCreated: {type: integer, description: "Part of refusals: requests for a new payment, debit or refund."}
+        requestSuccessRate: {$ref: '#/components/schemas/ReportRate', description: "settled / (ended + notCreated)"}
     ReportCount:
       type: object
       description: A number, and its parts by channel.
@@ -1608,6 +1610,20 @@ components:
           required: [count, meanMs, percentiles, buckets]
           additionalProperties: true
           properties:
+            count: {type: integer}
+            meanMs: {type: [number, 'null']}
+            percentiles:
+              type: array
+              description: The bounds of the buckets in which the 50th, 90th, 99th and 99.9th percentile lie. Empty if count is 0.
+              items: {additionalProperties: true, allOf: [{$ref: '#/components/schemas/ReportBounds'}, {required: [percentile], properties: {percentile: {type: number}}}]}
+            buckets: {type: array, items: {additionalProperties: true, allOf: [{$ref: '#/components/schemas/ReportBounds'}, {required: [count], properties: {count: {type: integer}}}]}}
+        waits:
+          type: [object, 'null']
+          description: The time in line of the customers who were let in after a wait. null if the bank did not record it in this month.
+          required: [since, count, meanMs, percentiles, buckets]
+          additionalProperties: true
+          properties:
+            since: {type: string, format: date-time, description: "When the bank began to record waits. If this is after from, they are incomplete."}
             count: {type: integer}
             meanMs: {type: [number, 'null']}
             percentiles:

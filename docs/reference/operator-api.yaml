@@ -2484,7 +2484,9 @@ components:
         abandoned: {type: integer, description: "Other expiries and cancellations."}
         successRate: {$ref: '#/components/schemas/ReportRate', description: "settled / ended"}
         bankSuccessRate: {$ref: '#/components/schemas/ReportRate', description: "settled / (settled + technical + heldUp)"}
-        refusals: {type: integer, description: "Refused requests. Each retry counts again, so they are in no rate."}
+        refusals: {type: integer, description: "Refused requests. Each retry counts again."}
+        notCreated: {type: integer, description: "Part of refusals: requests for a new payment, debit or refund."}
+        requestSuccessRate: {$ref: '#/components/schemas/ReportRate', description: "settled / (ended + notCreated)"}
     ReportCount:
       type: object
       description: A number, and its parts by channel.
@@ -2644,6 +2646,19 @@ components:
           description: From a payment's grant to its end.
           required: [count, meanMs, percentiles, buckets]
           properties:
+            count: {type: integer}
+            meanMs: {type: [number, 'null']}
+            percentiles:
+              type: array
+              description: The bounds of the buckets in which the 50th, 90th, 99th and 99.9th percentile lie. Empty if count is 0.
+              items: {allOf: [{$ref: '#/components/schemas/ReportBounds'}], required: [percentile], properties: {percentile: {type: number}}}
+            buckets: {type: array, items: {allOf: [{$ref: '#/components/schemas/ReportBounds'}], required: [count], properties: {count: {type: integer}}}}
+        waits:
+          type: [object, 'null']
+          description: The time in line of the customers who were let in after a wait. null if the bank did not record it in this month.
+          required: [since, count, meanMs, percentiles, buckets]
+          properties:
+            since: {type: string, format: date-time, description: "When the bank began to record waits. If this is after from, they are incomplete."}
             count: {type: integer}
             meanMs: {type: [number, 'null']}
             percentiles:
