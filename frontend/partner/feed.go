@@ -91,9 +91,13 @@ func (a *API) redirectChannel(r *capacity.Report, p *partner) (c capacity.Channe
 		return c, true
 	}
 	lane := line.Outlook(journal.LineLane{Partner: p.id})
-	// Those who are on their way count as ahead. The added quarter allows for a line that slows down.
+	// The margin allows for a line that slows down. In its first seconds the pace is a guess, which lacks what debits take.
+	margin := lane.Places / 4
+	if lane.Pace.Guessed {
+		margin = lane.Places
+	}
 	onTheirWay := int(lane.Pace.PerSecond * feedLag.Seconds())
-	ahead := lane.Places + lane.Places/4 + onTheirWay
+	ahead := lane.Places + margin + onTheirWay
 	lifetime := p.quotas.lifetimes.usual()
 	tooLate := lifetime > 0 && !waiting.MayJoin(&lane.Pace, ahead, waiting.Slack(lifetime, lifetime))
 	c.Full = tooLate || waiting.TooLong(&lane.Pace, ahead, line.WaitMax)

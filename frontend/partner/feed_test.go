@@ -63,6 +63,10 @@ func TestCapacity(t *testing.T) {
 	}
 	f("a line that leaves time to pay", shortLived(20), `"advice":"busy"`)
 	f("a line that hardly does", shortLived(50), `"advice":"full"`, `"redirect":5,`)
+	f("a line that leaves time to pay only by a guess", func(h *saleFixture) {
+		shortLived(20)(h)
+		h.api.bank = lined{h.bank, cluster.Line{Closed: true, Waiting: 20, Pace: gate.Pace{PerSecond: 10, Guessed: true}}}
+	}, `"redirect":"full"`)
 	amongOrdinary := func(short int) func(*saleFixture) {
 		return func(h *saleFixture) {
 			for i := range 60 {
