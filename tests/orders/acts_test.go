@@ -109,6 +109,7 @@ var acts = []act{
 	{"confirm-again", "link old-page", 0, 0, (*sequence).confirmAgain},
 	{"remove-passkey", "", 0, 0, (*sequence).removePasskey},
 	{"daily-limit", "low none", 0, 0, (*sequence).setDailyLimit},
+	{"call-hotline", "", 0, 0, (*sequence).callHotline},
 	{"read-outcomes", "", 0, 0, (*sequence).readOutcomes},
 
 	// Only drawCodes draws these.

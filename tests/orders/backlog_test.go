@@ -107,9 +107,9 @@ func drawBacklog(seed int) []string {
 		case strings.HasPrefix(befalls, "restore:"):
 			steps = append(steps, befalls, oneOf(during), "reconcile:whole")
 		case befalls == "":
-			steps = append(steps, oneOf(during), "backlog:moves")
+			steps = append(steps, oneOf(during), "call-hotline", "backlog:moves")
 		default:
-			steps = append(steps, befalls, oneOf(during), "backlog:moves")
+			steps = append(steps, befalls, oneOf(during), "call-hotline", "backlog:moves")
 		}
 		steps = append(steps, "get-back", "read-outcomes")
 	}

@@ -35,6 +35,7 @@ const (
 	ruleBooked   = "an accepted payment that nothing has stopped is booked"
 	ruleStands   = "a backlog stands while it is closed or held, or the archive is away"
 	ruleOutcome  = "the partner reads how an accepted payment has ended, and no personal cause"
+	ruleHotline  = "the hotline sees every payment that waits to be booked, and does not call it unpaid"
 	ruleRestored = "a restore leaves an accepted payment in doubt"
 )
 
