@@ -205,7 +205,7 @@ func TestHandbookQuotesWhatProgramsAndPagesSay(t *testing.T) {
 	for _, pattern := range []string{
 		"*.go", "../../internal/agent/*.go", "../../internal/agent/*/*.go", "../../frontend/ops/*.go", "../../frontend/ops/internal/*/*.go",
 		"../../frontend/ops/internal/console/messages/*.json", "../../cluster/phrase/catalog/*.json",
-		"../../cluster/verdict/*.go", "../../frontend/web/locales/en.json", "../../cluster/scaling/expansion/*.go",
+		"../../cluster/verdict/*.go", "../../frontend/web/locales/en.json", "../../cluster/scaling/expansion/*.go", "../../frontend/report/messages.json",
 	} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
