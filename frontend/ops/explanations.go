@@ -42,6 +42,11 @@ func meaningOf(c *Case) *phrase.Phrase {
 		return phrase.New("provider-refused-because", "cause", c.Cause)
 	}
 	usual := explain("meaning", c.Code)
+	if usual != nil && c.Code != c.State && ofPage(&c.Explained) && goesAhead(c) { // the words for a refusal would invite a second payment
+		present := *c
+		present.Code = c.State
+		return phrase.New("confirmed-all-the-same", "meaning", meaningOf(&present), "code", c.Code)
+	}
 	if accepted := meaningOfAccepted(c, usual); accepted != nil {
 		return accepted
 	}
@@ -69,6 +74,20 @@ func meaningOf(c *Case) *phrase.Phrase {
 		return phrase.New("declined-because", "meaning", explain("meaning", "declined"), "why", why, "code", cmp.Or(c.InquiryCode, c.DebitCode, c.ResponseCode))
 	}
 	return cmp.Or(usual, explain("meaning", c.State))
+}
+
+// goesAhead reports whether a customer's payment is paid, or is confirmed and has no outcome yet.
+func goesAhead(c *Case) bool {
+	if c.Kind != journal.KindRedirect.String() {
+		return false
+	}
+	switch c.State {
+	case journal.StateReceived.String():
+		return c.Uncertain
+	case journal.StateSettled.String():
+		return !c.Uncertain
+	}
+	return c.State == journal.StateAuthorised.String() || c.State == journal.StateInDoubt.String()
 }
 
 // meaningOfAccepted returns nil unless a payment was accepted and not granted, and the usual words would be wrong for that.

@@ -210,3 +210,25 @@ func TestWhy_ExplainsAPartnersMistake_AndNamesNoOtherNodeInABankOfOne(t *testing
 		}
 	})
 }
+
+func TestHotline_AnEarlierRefusalDoesNotHideThatThePaymentWasMade(t *testing.T) {
+	Run(t, func(b *Bank) {
+		created, err := b.Partner.Create(Order("late"), "late")
+		must(t, err)
+		w := waiter{b, b.Customer(0), strings.Replace(created.Link, "?", "/wait?", 1)}
+		w.does("plan", "activate", "maintenance", "--for=5m")
+		reference := w.app().Reference
+		const paidAnyway = "must not pay again"
+		b.wantNoWords(b.Operate(0, []string{"why", reference}, "plan"), paidAnyway)
+
+		w.does("plan", "deactivate")
+		told, err := w.customer.Pay(created.Link, false)
+		if told != flow.ToldSettled {
+			t.Fatalf("the customer is told %q: %v", told, err)
+		}
+		for _, answer := range []string{b.Operate(0, []string{"why", reference}), b.searchBox(reference, http.StatusOK)} {
+			b.wantWords(answer, "The core has debited the payment, once.", paidAnyway)
+			b.wantNoWords(answer, "othing was charged", "When the page was shown")
+		}
+	})
+}

@@ -21,6 +21,7 @@ const (
 // appAnswer is what an app is told about a place in line.
 type appAnswer struct {
 	State, Code, Cause, Notice string
+	Reference                  string
 	ToSeconds                  *int
 	BackAt                     time.Time
 	TooLate                    bool

@@ -39,7 +39,8 @@ type saidView struct {
 
 func (l locale) caseView(c *api.Case) *caseView {
 	v := &caseView{Case: *c, Account: effectOnAccount(c), Said: l.phrase(c.MeaningPhrase.Or(c.Meaning))}
-	v.Then = c.Told != nil && l.has("meaning."+c.Code) && c.Code != c.State && c.Meaning != ""
+	ofPresent := c.Code == c.State || c.MeaningPhrase.Is("confirmed-all-the-same")
+	v.Then = c.Told != nil && l.has("meaning."+c.Code) && !ofPresent && c.Meaning != ""
 	v.Tone = toneOf(v.Account)
 	v.Times = []momentView{
 		{"shown", c.Shown},
