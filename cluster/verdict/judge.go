@@ -33,7 +33,11 @@ func Judge(now time.Time, seconds []Second, facts Facts, previous Verdict) Verdi
 	}
 	if !j.facts.Counting {
 		j.judgeFacts(0)
-		return Conclude(now, j.found, previous)
+		v := Conclude(now, j.found, previous)
+		if facts.Counting { // also during maintenance, people wait and are refused
+			j.addFigures(&v, &facts)
+		}
+		return v
 	}
 	t := j.measure()
 	j.judgeFacts(time.Duration(t.slow.Millis) * time.Millisecond)
@@ -51,14 +55,24 @@ func Judge(now time.Time, seconds []Second, facts Facts, previous Verdict) Verdi
 	}
 	j.noteAcceptance()
 	v := verdictOf(now, j.found, previous)
-	minute := j.all.last(60, now)
+	v.Share = t.share()
+	j.addFigures(&v, &facts)
+	return v
+}
+
+// addFigures adds what customers have met in the last minute, and who waits.
+func (j *judge) addFigures(v *Verdict, facts *Facts) {
+	minute := j.all.last(60, j.now)
 	v.LastMinute = new(minute.flow())
 	v.Pending = Pending{Queued: minute.tail(1).sum(inQueue), Accepted: facts.Accepted, InDoubt: max(minute.sum(doubted), 0)}
-	v.Share = t.share()
-	if n := len(seconds); n > 0 && seconds[n-1].Line > 0 {
-		v.Line = &Line{Waiting: seconds[n-1].Line, WaitSeconds: int((facts.LineWait + time.Second - 1) / time.Second)}
+	if len(j.all) == 0 || j.all[len(j.all)-1].Line == 0 {
+		return
 	}
-	return v
+	v.Line = &Line{Waiting: j.all[len(j.all)-1].Line}
+	stopped := v.Level == Failing && slices.Contains(stops(), v.Cause)
+	if !stopped { // otherwise the line's pace is that from before
+		v.Line.WaitSeconds = int((facts.LineWait + time.Second - 1) / time.Second)
+	}
 }
 
 // noteAcceptance corrects the findings for customers with bookBy, who need a sign-in, but no core.

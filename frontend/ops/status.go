@@ -82,13 +82,15 @@ func (s *nodeStatus) agreeOnLineLength() {
 }
 
 func (p *port) lanesOf(line *cluster.Line) (all []LaneStatus) {
+	refusal, _ := p.Bank.Refused(gate.Confirm)
+	outage := refusal.Reason == gate.Stalled || refusal.Reason == gate.Breaker // the line's pace is then that from before
 	for _, s := range line.Lanes.Summaries(&line.Pace) {
 		lane := LaneStatus{Partner: uint32(s.ID.Partner), Preferred: s.ID.Preferred, Waiting: s.Places}
 		if lane.Partner != 0 {
 			partner, _ := p.Bank.Partner(s.ID.Partner)
 			lane.Name = partner.Name
 		}
-		if !s.Unknown {
+		if !s.Unknown && !outage {
 			lane.WaitSeconds = new(int(math.Ceil(s.Wait.Seconds())))
 		}
 		all = append(all, lane)

@@ -101,6 +101,29 @@ func TestNow_LeadsWithAllWhoCame_AlsoThoseInLineAndThoseTurnedAway(t *testing.T)
 	})
 }
 
+func TestNow_CountsThoseWhoWaitButGivesNoTimeWhileNobodyCanPay(t *testing.T) {
+	f := func(stop func(*Bank)) {
+		runUnderstatedSale(t, func(b *Bank) {
+			b.healthAfter(20)
+			aWait := regexp.MustCompile(`wait about|people · \d`)
+			if now := b.consoleText("/"); len(aWait.FindAllString(now, -1)) < 2 {
+				t.Fatalf("before the stop, the page gives no times:\n%s", now)
+			}
+			stop(b)
+			h := b.healthAfter(10)
+			if h.Line == nil || h.Line.WaitSeconds != 0 {
+				t.Fatalf("the line is %+v", h.Line)
+			}
+			b.consoleShows("/", fmt.Sprintf("%d who came Customers in line %d", h.Came(), h.Line.Waiting))
+			if now := b.consoleText("/"); aWait.MatchString(now) {
+				t.Errorf("the page gives a time:\n%s", now)
+			}
+		})
+	}
+	f(func(b *Bank) { b.Core.Kill() })
+	f(func(b *Bank) { b.does("plan activate maintenance --for=5m") })
+}
+
 func TestNow_DoesNotCountAcceptedPaymentsAsPaid(t *testing.T) {
 	runWithBacklog(t, func(b *Bank) {
 		b.fillBacklog(6)
@@ -129,7 +152,7 @@ func TestTrouble_DoesNotBeginAnewWithEachCause(t *testing.T) {
 func TestLevel_SaysThatTheStatedCapacityBinds_AndItsRemedyHelps(t *testing.T) {
 	runUnderstatedSale(t, func(b *Bank) {
 		before := b.healthAfter(20)
-		const binds, remedy = "the limit is the stated capacity of 1 payment a second", "netbank policy set --core-capacity N"
+		const binds, remedy = "suffice for the stated capacity of 1 payment a second", "netbank policy set --core-capacity N"
 		b.consoleShows("/actions/level/preview?level=emergency", "This will have no effect.", binds, remedy)
 		b.Operate(0, []string{"scale", "level", "emergency", "--reason=jam", "--dry-run"}, binds, remedy)
 		b.does("scale level emergency", binds, remedy, "Done, but it has no effect.")

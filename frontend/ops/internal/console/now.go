@@ -101,9 +101,13 @@ type queueView struct {
 // Queue returns nil if the leader's figures are not at hand.
 func (v *nowView) Queue() *queueView {
 	for _, c := range v.Classes {
-		if c.Class == gate.Confirm.String() && v.Leading() {
-			return &queueView{c.Queued, verdict.Latency(c.WaitMillis)}
+		if c.Class != gate.Confirm.String() || !v.Leading() {
+			continue
 		}
+		if c.Refused == gate.Stalled.String() || c.Refused == gate.Breaker.String() { // nobody can say when the core is back
+			return &queueView{c.Queued, noValue}
+		}
+		return &queueView{c.Queued, verdict.Latency(c.WaitMillis)}
 	}
 	return nil
 }
