@@ -94,12 +94,14 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 	if t.order {
 		c.addOrder(q, &view)
 	}
-	// A payment in doubt may have been paid, and then it does not expire. A waiting page has the deadline beside the wait.
-	if hidesDeadline := t.page == "doubt" || t.place != nil; hidesDeadline && view.Order != nil {
+	if t.page == "doubt" && view.Order != nil { // it may have been paid, and then it does not expire
+		view.Order.Deadline = nil
+	}
+	if t.place != nil && view.Order != nil { // a waiting page has the deadline beside the wait
+		view.Line.Deadline = view.Order.Deadline
 		view.Order.Deadline = nil
 	}
 	if t.place != nil {
-		view.Line.Deadline = c.deadline(q)
 		view.Line.Freeze = &web.Link{Href: "/freeze", Text: c.text(q, "freeze-link")}
 		view.Line.Revoke = c.toRevoke(q)
 	}
