@@ -143,7 +143,7 @@ func TestHAProxy_TheRealOneDoesWhatItIsTold(t *testing.T) {
 	}
 
 	err := h.Steer(t.Context(), []scaling.Route{route(1), route(2), route(3), route(4)})
-	if err == nil || !strings.Contains(err.Error(), "backend customers has 3 slots, all of them taken, and 1 workers have come") || !errors.Is(err, ErrHAProxy) {
+	if err == nil || !strings.Contains(err.Error(), "backend customers has 3 slots, all of them taken, and 1 worker has come") || !errors.Is(err, ErrHAProxy) {
 		t.Errorf("%v", err)
 	}
 }
