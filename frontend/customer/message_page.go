@@ -270,8 +270,10 @@ func (c *Pages) showBusy(q *request) {
 	if q.stale {
 		page = "unavailable"
 	}
-	if q.stale || customer == 0 && reason == gate.NoLeader.String() || c.paying.any(q.payment.ID) || !c.Bank.Unconfirmed(q.payment.ID, customer) {
-		text, q.unsure = "unavailable-unsure", true
+	couldNotSignIn := customer == 0 && reason == gate.NoLeader.String()
+	if couldNotSignIn || !c.certainlyUnconfirmed(q, customer) {
+		text = "unavailable-unsure"
+		q.unsure = true
 	}
 	edge.SetOutcome(q.RequestCtx, edge.Answered) // the refusal was counted where it happened
 	q.Response.Header.Set("Retry-After", strconv.Itoa(wait))

@@ -35,11 +35,11 @@ func (c *Pages) waitCause() waitCause {
 
 // waitRange returns the range in which a customer's turn is expected. While nobody can pay, the line's pace is that from
 // before, and says nothing.
-func (c *Pages) waitRange(q *request, line *cluster.Line) (from, to time.Duration, known bool) {
-	if c.waitCause() != causeBusy {
+func (w waitCause) waitRange(pace *gate.Pace, ahead int) (from, to time.Duration, known bool) {
+	if w != causeBusy {
 		return 0, 0, false
 	}
-	return line.Outlook(q.lane).Pace.Wait(q.ahead)
+	return pace.Wait(ahead)
 }
 
 // capacityReporter is a Bank that has the leader's report in memory.

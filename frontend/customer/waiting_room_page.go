@@ -105,7 +105,7 @@ func (c *Pages) writeMaintenanceJSON(q *request, back journal.Millis) {
 	c.countRefusal(q, code)
 	s := placeJSON{State: "unknown", Code: code, BackAt: c.at(q, back, time.RFC3339), Expires: c.at(q, q.payment.Expires, time.RFC3339)}
 	s.Notice = c.waitingNotice(q)
-	if q.payment.Expires <= back && c.certainlyUnconfirmed(q) {
+	if q.payment.Expires <= back && c.certainlyUnconfirmed(q, 0) {
 		s.State = "over"
 		s.TooLate = true
 		s.Open = q.step("wait")
@@ -116,14 +116,15 @@ func (c *Pages) writeMaintenanceJSON(q *request, back journal.Millis) {
 	c.writePlaceJSON(q, s, max(edge.Spread(again), waiting.PollMin))
 }
 
-func (c *Pages) certainlyUnconfirmed(q *request) bool {
-	return !q.stale && !c.paying.any(q.payment.ID) && c.Bank.Unconfirmed(q.payment.ID, 0)
+// certainlyUnconfirmed reports whether no confirmation of the payment can be under way. customer is 0 if nobody is signed in.
+func (c *Pages) certainlyUnconfirmed(q *request, customer journal.CustomerID) bool {
+	return !q.stale && !c.paying.any(q.payment.ID) && c.Bank.Unconfirmed(q.payment.ID, customer)
 }
 
 // requireUnconfirmed reports whether it is certain that no confirmation of the payment is under way. Only then may the customer
 // be told to pay in another way (invariant RefusedMeansNotCharged). If not, it leads to a page that says so and polls again.
 func (c *Pages) requireUnconfirmed(q *request) bool {
-	if !c.certainlyUnconfirmed(q) {
+	if !c.certainlyUnconfirmed(q, 0) {
 		c.refuse(q, noLeader(), "")
 		return false
 	}
@@ -241,6 +242,7 @@ func (c *Pages) pollAfterFault(q *request) time.Duration {
 
 // waitEstimate is what can be said about a customer's turn.
 type waitEstimate struct {
+	cause    waitCause
 	known    bool
 	from, to time.Duration // The range in which the turn is expected, counted from now. It is meaningless unless known.
 	expected time.Duration // The likeliest wait. It is meaningless unless known.
@@ -252,8 +254,9 @@ type waitEstimate struct {
 func (c *Pages) estimateWait(q *request) waitEstimate {
 	line := c.Bank.Line()
 	lane := line.Outlook(q.lane)
-	from, to, known := c.waitRange(q, &line)
-	o := waitEstimate{known: known, nextPoll: waiting.NextPoll(lane.BestPace(), q.ahead, rand.Float64()), slowPoll: slowPollSeconds * time.Second}
+	cause := c.waitCause()
+	from, to, known := cause.waitRange(&lane.Pace, q.ahead)
+	o := waitEstimate{cause: cause, known: known, nextPoll: waiting.NextPoll(lane.BestPace(), q.ahead, rand.Float64()), slowPoll: slowPollSeconds * time.Second}
 	if q.link != "" { // no page sleeps through its last chance of a turn
 		slack := c.slack(q)
 		last := max((slack - waiting.Notice).Truncate(time.Second), waiting.PollMin)
@@ -316,7 +319,7 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 	default:
 		place.Wait = c.text(q, "line-range", "From", c.durationText(q, o.from), "To", c.durationText(q, o.to))
 	}
-	t := messagePage{tone: "wait", page: "line", place: &place, cause: c.waitCause(), order: true, cancel: true, offer: c.earlyOffer(q)}
+	t := messagePage{tone: "wait", page: "line", place: &place, cause: o.cause, order: true, cancel: true, offer: c.earlyOffer(q)}
 	switch {
 	case q.link == "": // without a payment, the place is a ticket in this browser
 		t.text = "line-visit-text"
@@ -339,7 +342,7 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 
 // showPlaceJSON tells an API client the same.
 func (c *Pages) showPlaceJSON(q *request, o *waitEstimate, now journal.Millis) {
-	s := placeJSON{State: "waiting", Ahead: &q.ahead, AsOf: c.at(q, now, time.RFC3339), Cause: c.waitCause(), Notice: c.waitingNotice(q)}
+	s := placeJSON{State: "waiting", Ahead: &q.ahead, AsOf: c.at(q, now, time.RFC3339), Cause: o.cause, Notice: c.waitingNotice(q)}
 	if o.known {
 		s.FromSeconds = new(int(o.from / time.Second))
 		s.ToSeconds = new(int(o.to / time.Second))

@@ -9,7 +9,7 @@ import (
 var noticeFields = []field{
 	{name: "notice-en", kind: fieldText},
 	{name: "notice-zh", kind: fieldText},
-	{name: "for", kind: fieldSelect, choices: []string{"30m", "1h", "2h", "4h", "8h", "24h"}, initial: "1h"},
+	{name: "for", kind: fieldSelect, choices: durationsOfADay, initial: "1h"},
 }
 
 // planPublishNotice leaves the preview to the route, which quotes both texts.

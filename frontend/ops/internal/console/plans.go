@@ -112,12 +112,15 @@ func planWarnings(plan *api.Plan, after *api.Settings) (all []localized) {
 // fieldDateTime is a browser's picker of date and time. Its value is in the bank's time zone.
 const fieldDateTime fieldKind = "datetime-local"
 
+// durationsOfADay are the choices for what lasts a day at most.
+var durationsOfADay = []string{"30m", "1h", "2h", "4h", "8h", "24h"}
+
 var (
 	activationField = field{name: "activation", kind: fieldHidden}
 	activateFields  = []field{
 		{name: "plan", kind: fieldHidden},
 		{name: "at", kind: fieldDateTime, optional: true},
-		{name: "for", kind: fieldSelect, choices: []string{"30m", "1h", "2h", "4h", "8h", "24h"}, initial: "2h"},
+		{name: "for", kind: fieldSelect, choices: durationsOfADay, initial: "2h"},
 		approvalField,
 	}
 )
