@@ -96,7 +96,12 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 				t.Errorf("%s shows the key of a message: %s", action, found)
 			}
 		}
-		if b.confirm(reason).shows(200, english); !regexp.MustCompile(`Done[.,]|The target is set|The request waits`).MatchString(b.text()) {
+		ending := `Done\.|The target is set|The request waits`
+		if slices.Contains([]string{"end-lock", "unblock", "end-block"}, name) { // nobody here is locked or blocked
+			ending = `Done, but it has no effect\.`
+		}
+		b.confirm(reason).shows(200, english)
+		if !regexp.MustCompile(ending).MatchString(b.text()) {
 			t.Fatalf("%s: %s", action, b.text())
 		}
 		command := html.UnescapeString(regexp.MustCompile(`id="command"[^>]*>([^<]*)<`).FindStringSubmatch(b.page)[1])
