@@ -5,7 +5,7 @@ TOOL = $(GO) tool -modfile=.ci/tools.mod
 
 # A test file declares its tier with one of these build tags, or has none and runs in process. See CONTRIBUTING.md.
 # No dependency may use one of them, as go-msgpack does "generated", or the product would be compiled again.
-TAGS = slow,smoke,external,system,browser,strict,compat,benchmarks,simulator,codegen,install,systemd
+TAGS = slow,smoke,external,system,browser,strict,compat,benchmarks,simulator,codegen,install,systemd,kubernetes
 RELEASES = $(notdir $(wildcard tests/compat/testdata/[0-9]*))
 # The releases from which a running cluster is upgraded: the newest, so that the tests do not grow with each. `make test-long` takes all.
 UPGRADE_FROM := $(shell printf '%s\n' $(RELEASES) | sort -V | tail -n 1)
@@ -40,7 +40,7 @@ RACE = -race -tags pebblegozstd,external
 # compiled once; `dist` has its own.
 GCFLAGS = '-gcflags=all=-dwarf=false -c=1'
 TESTING = build test test-all test-extra unit unit-build slow scorecard smoke race race-build programs system system-1 system-2 browser strict compat
-TESTING += test-systemd purego benchmarks installation simulator generated check format lint chaos chaos-sick hard-day orders-bugs quick plain long pure histories
+TESTING += test-systemd test-kubernetes purego benchmarks installation simulator generated check format lint chaos chaos-sick hard-day orders-bugs quick plain long pure histories
 $(TESTING): export GOFLAGS := $(filter-out -trimpath $(GCFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath $(GCFLAGS)
 build programs unit unit-build slow race race-build simulator scorecard generated format lint: export GOGC ?= 400
 # $(call stage,TARGETS) makes targets at the same time, and prints how long they took.
@@ -117,6 +117,10 @@ test-long: ## test-all with upgrades from all releases, every benchmark, JMeter,
 test-systemd: build bin/netbank_0.4.0.deb ## install, break, upgrade and remove a bank on machines with a real systemd; needs root, and installs what else it needs
 	.ci/needs-systemd
 	$(call tier,systemd) -v -timeout 40m
+
+test-kubernetes: build ## follow the page on Kubernetes under a real kubelet, and break the bank; needs root and micromamba, and installs what else it needs
+	GO=$(GO) .ci/needs-kubernetes
+	$(call tier,kubernetes) -v
 
 # The release's fixtures lack the files of its package, so this needs git's history.
 bin/netbank_0.4.0.deb: | build

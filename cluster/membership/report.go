@@ -42,6 +42,7 @@ const (
 type report struct {
 	Version        string     `json:"version,omitempty"`
 	Operator       string     `json:"operator,omitempty"` // where its operator's port is
+	Host           string     `json:"host,omitempty"`
 	Ready          bool       `json:"ready"`
 	NotReady       []string   `json:"notReady,omitempty"`
 	Core           coreStatus `json:"core"` // its own connection
@@ -164,6 +165,7 @@ func decodeReport(text []byte) (a report, err error) {
 		return report{}, fmt.Errorf("bank: a node's status report cannot be read: %w", err)
 	}
 	a.Version, a.Core.LastError = sanitize(a.Version), sanitize(a.Core.LastError)
+	a.Host = sanitize(a.Host)
 	if !validOperatorURL(a.Operator) {
 		a.Operator = ""
 	}

@@ -19,6 +19,7 @@ import (
 type LocalStatus struct {
 	Version  string
 	Operator string // URL of its operator port
+	Host     string // name of its machine or pod
 	// Customers and Partners are the addresses of its listeners. One without a specific host is not reported.
 	Customers, Partners string
 	NotReady            []string // why customers should not be sent here; empty: the node is ready
@@ -74,7 +75,7 @@ func (mb *Member) updateReport(localStatus func(*cluster.Status) LocalStatus) {
 	local := localStatus(&status)
 	credentials, stored := mb.port.Identity(), mb.stored.Load()
 	a := report{
-		Version: local.Version, Operator: local.Operator, CertificateEnd: credentials.NotAfter().UTC(),
+		Version: local.Version, Operator: local.Operator, Host: local.Host, CertificateEnd: credentials.NotAfter().UTC(),
 		Core:      coreStatus{Reachable: status.Core.Reachable, Since: status.Core.Since.UTC(), LastError: status.Core.LastError},
 		Authority: stored.Authority().String(), Keys: mb.key.IDs(), Memory: mb.config.DataDir == "", Stopping: mb.stopping.Load(),
 		Pressure: local.Pressure, Serving: local.Serving && !local.Idle, Customers: reachableAddr(local.Customers), Partners: reachableAddr(local.Partners),

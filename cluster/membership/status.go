@@ -32,6 +32,7 @@ type NodeStatus struct {
 
 	// The following come from the node's report; see LocalStatus.
 	Version, Operator  string
+	Host               string
 	CertificateEnd     time.Time
 	Core               *cluster.CoreStatus // its own connection to the core
 	Ready, Serving     bool
@@ -134,6 +135,7 @@ func (mb *Member) addReports(all []NodeStatus) {
 		n.Activity, n.Stopping, n.WarningPhrases = a.Activity, a.Stopping, decodePhrases(a.WarningPhrases, a.Warnings)
 		n.Standby, n.Idle = a.Standby, a.Idle
 		n.Outlier = a.Outlier
+		n.Host = a.Host
 		if n.Up || n.Since.IsZero() { // the last report of a node that is down is out of date
 			n.Ready, n.NotReady, n.Serving, n.Left, n.Pressure = a.Ready, a.NotReady, a.Serving, a.Left, a.Pressure
 			n.NotReadyPhrases = decodePhrases(a.NotReadyPhrases, a.NotReady)

@@ -1,44 +1,28 @@
 package scaling
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
-	"net/url"
-	"os"
-	"path/filepath"
-	"regexp"
 	"strings"
-	"time"
 
 	"netbank/cluster/phrase"
-	"netbank/internal/dialer"
-	"netbank/internal/secretfile"
+	"netbank/internal/kubeapi"
 )
 
 // Bounds of the Kubernetes provider.
 const (
 	// KubernetesAnswerMax is the greatest size of an answer from the API server. A namespace may have many autoscalers.
-	KubernetesAnswerMax = 4 << 20
+	KubernetesAnswerMax = kubeapi.AnswerMax
 	// KubernetesConflictsMax is how often a change is attempted if others change the target at the same time.
 	KubernetesConflictsMax = 3
-	kubernetesDialTimeout  = 5 * time.Second
 )
 
-// Where a pod finds its service account.
-const (
-	ServiceAccountDir = "/var/run/secrets/kubernetes.io/serviceaccount"
-	accountToken      = "token"
-	accountCA         = "ca.crt"
-	accountNamespace  = "namespace"
-)
+// ServiceAccountDir is where a pod finds its service account.
+const ServiceAccountDir = kubeapi.AccountDir
 
 // Kubernetes runs workers as the replicas of a Deployment or StatefulSet, through its scale subresource, with one GET
 // and one PATCH. The PATCH contains the resource's version, so if two leaders act at the same time, one is refused. A
@@ -50,9 +34,7 @@ const (
 type Kubernetes struct {
 	target    Target
 	namespace string
-	server    *url.URL
-	dir       string
-	client    *http.Client
+	api       *kubeapi.Client
 }
 
 var _ Provider = (*Kubernetes)(nil)
@@ -73,13 +55,10 @@ func (t Target) kind() string {
 	return "Deployment"
 }
 
-// kubernetesName matches a name in Kubernetes: RFC 1123, as the API checks it.
-var kubernetesName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$`)
-
 // ParseTarget parses deployments/NAME or statefulsets/NAME.
 func ParseTarget(text string) (Target, error) {
 	resource, name, ok := strings.Cut(text, "/")
-	if !ok || resource != "deployments" && resource != "statefulsets" || !kubernetesName.MatchString(name) {
+	if !ok || resource != "deployments" && resource != "statefulsets" || !kubeapi.IsName(name) {
 		return Target{}, fmt.Errorf("scaling: %.80q cannot be scaled; write deployments/NAME or statefulsets/NAME", text)
 	}
 	return Target{resource, name}, nil
@@ -95,50 +74,16 @@ type KubernetesConfig struct {
 
 // NewKubernetes creates the provider. It does not contact the API server yet.
 func NewKubernetes(c KubernetesConfig) (*Kubernetes, error) {
-	if c.Dir == "" {
-		c.Dir = ServiceAccountDir
+	api, err := kubeapi.New(kubeapi.Config{Namespace: c.Namespace, Server: c.Server, Dir: c.Dir})
+	switch {
+	case errors.Is(err, kubeapi.ErrNoServer):
+		return nil, fmt.Errorf("scaling: %w; give --scale-server https://HOST:PORT", err)
+	case errors.Is(err, kubeapi.ErrNoNamespace):
+		return nil, fmt.Errorf("scaling: %w; give --scale-namespace", err)
+	case err != nil:
+		return nil, fmt.Errorf("scaling: %w", err)
 	}
-	if c.Server == "" {
-		host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
-		if host == "" || port == "" {
-			return nil, errors.New("scaling: the API server is not known, because this is not a pod (KUBERNETES_SERVICE_HOST is not set); give --scale-server https://HOST:PORT")
-		}
-		c.Server = "https://" + net.JoinHostPort(host, port)
-	}
-	server, err := url.Parse(c.Server)
-	if err != nil || server.Scheme != "https" || server.Host == "" || strings.Trim(server.Path, "/") != "" || server.RawQuery != "" || server.User != nil {
-		return nil, fmt.Errorf("scaling: the API server is %.200q; write https://HOST:PORT", c.Server)
-	}
-	if c.Namespace == "" {
-		text, err := os.ReadFile(filepath.Join(c.Dir, accountNamespace))
-		if err != nil {
-			return nil, fmt.Errorf("scaling: the namespace is not known; give --scale-namespace: %w", err)
-		}
-		c.Namespace = strings.TrimSpace(string(text))
-	}
-	if !kubernetesName.MatchString(c.Namespace) {
-		return nil, fmt.Errorf("scaling: the namespace is %.80q; it can have only lower-case letters, digits and dashes", c.Namespace)
-	}
-	text, err := os.ReadFile(filepath.Join(c.Dir, accountCA))
-	if err != nil {
-		return nil, fmt.Errorf("scaling: the certificate authority of the API server: %w", err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("scaling: %s contains no certificate in PEM form", filepath.Join(c.Dir, accountCA))
-	}
-	return &Kubernetes{
-		target: c.Target, namespace: c.Namespace, server: server, dir: c.Dir,
-		client: &http.Client{
-			// Following a redirect would send the token to another server.
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-			Transport: &http.Transport{
-				DialContext:         (&dialer.Dialer{Net: net.Dialer{Timeout: kubernetesDialTimeout}}).DialContext,
-				TLSClientConfig:     &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12},
-				TLSHandshakeTimeout: kubernetesDialTimeout, MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute,
-			},
-		},
-	}, nil
+	return &Kubernetes{target: c.Target, namespace: api.Namespace, api: api}, nil
 }
 
 // Name implements Provider.
@@ -173,8 +118,8 @@ func (k *Kubernetes) Scale(ctx context.Context, o Order) error {
 		var next scale
 		next.Metadata.ResourceVersion, next.Spec.Replicas = now.Metadata.ResourceVersion, o.Workers
 		err = k.patch(ctx, &next)
-		var refused *statusError
-		if errors.As(err, &refused) && refused.code == http.StatusConflict && tries < KubernetesConflictsMax && o.holds() {
+		var refused *kubeapi.StatusError
+		if errors.As(err, &refused) && refused.Code == http.StatusConflict && tries < KubernetesConflictsMax && o.holds() {
 			continue
 		}
 		return err
@@ -201,7 +146,7 @@ func (k *Kubernetes) unowned(ctx context.Context) error {
 			} `json:"spec"`
 		} `json:"items"`
 	}
-	if err := k.call(ctx, http.MethodGet, "/apis/autoscaling/v2/namespaces/"+k.namespace+"/horizontalpodautoscalers", "", nil, &all); err != nil {
+	if err := k.call(ctx, http.MethodGet, "/apis/autoscaling/v2/namespaces/"+k.namespace+"/horizontalpodautoscalers", nil, &all); err != nil {
 		return err
 	}
 	for _, a := range all.Items {
@@ -219,7 +164,7 @@ func (k *Kubernetes) path() string {
 }
 
 func (k *Kubernetes) get(ctx context.Context) (s scale, err error) {
-	return s, k.call(ctx, http.MethodGet, k.path()+"/scale", "", nil, &s)
+	return s, k.call(ctx, http.MethodGet, k.path()+"/scale", nil, &s)
 }
 
 func (k *Kubernetes) patch(ctx context.Context, next *scale) error {
@@ -232,7 +177,7 @@ func (k *Kubernetes) patch(ctx context.Context, next *scale) error {
 		return fmt.Errorf("scaling: %w", err)
 	}
 	var done scale
-	if err := k.call(ctx, http.MethodPatch, k.path()+"/scale", "application/merge-patch+json", text, &done); err != nil {
+	if err := k.call(ctx, http.MethodPatch, k.path()+"/scale", text, &done); err != nil {
 		return err
 	}
 	if done.Spec.Replicas != next.Spec.Replicas {
@@ -242,46 +187,26 @@ func (k *Kubernetes) patch(ctx context.Context, next *scale) error {
 	return nil
 }
 
-// statusError is an unsuccessful answer.
-type statusError struct {
-	code int
-	said string // the server's message
-}
-
-func (e *statusError) Error() string { return fmt.Sprintf("%d: %s", e.code, e.said) }
-
-// call makes one request. It reads the token each time, because kubelet replaces it about every hour.
-func (k *Kubernetes) call(ctx context.Context, method, path, kind string, body []byte, into any) error {
-	token, err := secretfile.Text(filepath.Join(k.dir, accountToken))
-	if err != nil {
-		return fault(err, phrase.New("scaling.kubernetes.token", "error", err), phrase.New("scaling.do.mount-token"))
-	}
-	req, err := http.NewRequestWithContext(ctx, method, k.server.String()+path, bytes.NewReader(body))
-	if err != nil {
-		return fmt.Errorf("scaling: %w", err)
-	}
-	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
-	req.Header.Set("Accept", "application/json")
-	if kind != "" {
-		req.Header.Set("Content-Type", kind)
-	}
-	resp, err := k.client.Do(req)
-	var untrusted *tls.CertificateVerificationError
+// call makes one request, and explains why it has failed.
+func (k *Kubernetes) call(ctx context.Context, method, path string, body []byte, into any) error {
+	text, err := k.api.Call(ctx, method, path, body)
+	var (
+		refused   *kubeapi.StatusError
+		untrusted *tls.CertificateVerificationError
+	)
 	switch {
+	case errors.As(err, new(kubeapi.TokenError)):
+		return fault(err, phrase.New("scaling.kubernetes.token", "error", err), phrase.New("scaling.do.mount-token"))
 	case errors.As(err, &untrusted):
 		return fault(err, phrase.New("scaling.kubernetes.certificate", "error", untrusted), phrase.New("scaling.do.check-authority"))
+	case errors.As(err, new(kubeapi.BodyError)):
+		return passing(err, phrase.New("scaling.kubernetes.broke-off", "error", err))
+	case errors.Is(err, kubeapi.ErrTooLong):
+		return fault(nil, phrase.New("scaling.kubernetes.too-long", "max", KubernetesAnswerMax), phrase.New("scaling.do.own-namespace"))
+	case errors.As(err, &refused):
+		return k.refusal(method, path, refused)
 	case err != nil:
 		return passing(err, phrase.New("scaling.kubernetes.silent", "error", err))
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, KubernetesAnswerMax+1))
-	switch {
-	case err != nil:
-		return passing(err, phrase.New("scaling.kubernetes.broke-off", "error", err))
-	case len(text) > KubernetesAnswerMax:
-		return fault(nil, phrase.New("scaling.kubernetes.too-long", "max", KubernetesAnswerMax), phrase.New("scaling.do.own-namespace"))
-	case resp.StatusCode != http.StatusOK:
-		return k.refusal(method, path, &statusError{resp.StatusCode, messageOf(text)})
 	}
 	if err := json.Unmarshal(text, into); err != nil {
 		return fault(err, phrase.New("scaling.kubernetes.unreadable", "error", err), phrase.New("scaling.do.check-address"))
@@ -289,18 +214,8 @@ func (k *Kubernetes) call(ctx context.Context, method, path, kind string, body [
 	return nil
 }
 
-// messageOf returns the message in a Kubernetes Status.
-func messageOf(text []byte) string {
-	var status struct {
-		Message string `json:"message"`
-	}
-	if json.Unmarshal(text, &status) != nil || status.Message == "" {
-		return lastLine(text)
-	}
-	return lastLine([]byte(status.Message))
-}
-
-func (k *Kubernetes) refusal(method, path string, e *statusError) error {
+func (k *Kubernetes) refusal(method, path string, e *kubeapi.StatusError) error {
+	said := lastLine([]byte(e.Message))
 	resource := k.target.Resource + "/scale"
 	verb := "patch"
 	if method == http.MethodGet {
@@ -311,20 +226,20 @@ func (k *Kubernetes) refusal(method, path string, e *statusError) error {
 	} else if strings.Contains(path, "/pods?") {
 		resource, verb = "pods", "list"
 	}
-	switch e.code {
+	switch e.Code {
 	case http.StatusUnauthorized:
-		return fault(e, phrase.New("scaling.kubernetes.unauthorized", "said", e.said), phrase.New("scaling.do.check-token"))
+		return fault(e, phrase.New("scaling.kubernetes.unauthorized", "said", said), phrase.New("scaling.do.check-token"))
 	case http.StatusForbidden:
-		return fault(e, phrase.New("scaling.kubernetes.forbidden", "verb", verb, "resource", resource, "said", e.said),
+		return fault(e, phrase.New("scaling.kubernetes.forbidden", "verb", verb, "resource", resource, "said", said),
 			phrase.New("scaling.do.grant", "namespace", k.namespace, "verb", verb, "resource", resource))
 	case http.StatusNotFound:
-		return fault(e, phrase.New("scaling.kubernetes.not-found", "target", k.target, "namespace", k.namespace, "said", e.said),
+		return fault(e, phrase.New("scaling.kubernetes.not-found", "target", k.target, "namespace", k.namespace, "said", said),
 			phrase.New("scaling.do.check-flags"))
 	case http.StatusConflict:
-		return fault(e, phrase.New("scaling.kubernetes.conflict", "target", k.target, "said", e.said), phrase.New("scaling.do.find-other"))
+		return fault(e, phrase.New("scaling.kubernetes.conflict", "target", k.target, "said", said), phrase.New("scaling.do.find-other"))
 	}
-	what := phrase.New("scaling.kubernetes.answered", "code", e.code, "said", e.said)
-	if e.code == http.StatusTooManyRequests || e.code >= http.StatusInternalServerError {
+	what := phrase.New("scaling.kubernetes.answered", "code", e.Code, "said", said)
+	if e.Code == http.StatusTooManyRequests || e.Code >= http.StatusInternalServerError {
 		return passing(e, what)
 	}
 	return fault(e, what, phrase.New("scaling.do.check-server"))

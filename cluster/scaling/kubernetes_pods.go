@@ -63,7 +63,7 @@ func (k *Kubernetes) explainPods(ctx context.Context, labels map[string]string) 
 	var pods struct {
 		Items []pod `json:"items"`
 	}
-	if err := k.call(ctx, http.MethodGet, "/api/v1/namespaces/"+k.namespace+"/pods?"+query.Encode(), "", nil, &pods); err != nil {
+	if err := k.call(ctx, http.MethodGet, "/api/v1/namespaces/"+k.namespace+"/pods?"+query.Encode(), nil, &pods); err != nil {
 		problem, _ := describeError(err)
 		return phrase.New("scaling.kubernetes.pods-unknown", "error", problem), nil
 	}

@@ -63,12 +63,12 @@ func newStage(t *testing.T) (*stage, *Kubernetes) {
 	stranger := httptest.NewTLSServer(nil)
 	defer stranger.Close()
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: stranger.Certificate().Raw})
-	for name, text := range map[string]string{accountToken: token, accountNamespace: "bank", accountCA: string(ca)} {
+	for name, text := range map[string]string{"token": token, "namespace": "bank", "ca.crt": string(ca)} {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	k, err := NewKubernetes(KubernetesConfig{Target: Target{"deployments", "netbank-worker"}, Server: address, Dir: dir})
 	must(t, err)
-	k.client.Transport = s
+	k.api.HTTP.Transport = s
 	return s, k
 }
 
@@ -232,7 +232,7 @@ func TestRecordedAnswersOfARealKubernetes(t *testing.T) {
 	s.admin(http.MethodDelete, workersURL, asJSON, "")
 	faulty(t, k.Scale(t.Context(), order(4, 3)), "there is no deployments/netbank-worker", "--scale-kubernetes")
 
-	must(t, os.WriteFile(filepath.Join(k.dir, accountToken), []byte("of yesterday"), 0o600))
+	must(t, os.WriteFile(filepath.Join(k.api.Dir, "token"), []byte("of yesterday"), 0o600))
 	faulty(t, k.Scale(t.Context(), order(4, 3)), "does not know the service account", "token is mounted")
 	s.keep()
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"netbank/cluster/phrase"
+	"netbank/internal/kubeapi"
 )
 
 // workload is the part of a Deployment or StatefulSet that says how far its pods are.
@@ -43,8 +44,8 @@ var badConditions = []struct {
 // Status implements Provider. Only pods that are ready count as running.
 func (k *Kubernetes) Status(ctx context.Context) (Standing, error) {
 	var w workload
-	err := k.call(ctx, http.MethodGet, k.path(), "", nil, &w)
-	if refused := new(statusError); errors.As(err, &refused) && (refused.code == http.StatusForbidden || refused.code == http.StatusNotFound) {
+	err := k.call(ctx, http.MethodGet, k.path(), nil, &w)
+	if refused := new(kubeapi.StatusError); errors.As(err, &refused) && (refused.Code == http.StatusForbidden || refused.Code == http.StatusNotFound) {
 		return k.scaleStatus(ctx)
 	} else if err != nil {
 		return Standing{}, err

@@ -115,12 +115,12 @@ func kubernetes(t *testing.T) (*Kubernetes, *apiServer, string) {
 	t.Cleanup(server.Close)
 	dir := t.TempDir()
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-	for name, text := range map[string]string{accountToken: "first\n", accountNamespace: "bank", accountCA: string(ca)} {
+	for name, text := range map[string]string{"token": "first\n", "namespace": "bank", "ca.crt": string(ca)} {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	k, err := NewKubernetes(KubernetesConfig{Target: Target{"deployments", "netbank-worker"}, Server: server.URL, Dir: dir})
 	must(t, err)
-	t.Cleanup(k.client.CloseIdleConnections)
+	t.Cleanup(k.api.HTTP.CloseIdleConnections)
 	return k, a, dir
 }
 
@@ -221,7 +221,7 @@ func TestTheTokenIsReadForEachCall(t *testing.T) {
 	a.token = "second"
 	_, err := k.Status(t.Context())
 	faulty(t, err, "does not know the service account", "mounted")
-	must(t, os.WriteFile(filepath.Join(dir, accountToken), []byte("second"), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "token"), []byte("second"), 0o600))
 	if _, err := k.Status(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -294,7 +294,7 @@ func TestUnknownCertificateIsNotTrusted(t *testing.T) {
 	k, a, dir := kubernetes(t)
 	other := httptest.NewTLSServer(a)
 	defer other.Close()
-	again, err := NewKubernetes(KubernetesConfig{Target: k.target, Server: "https://localhost:" + k.server.Port(), Dir: dir})
+	again, err := NewKubernetes(KubernetesConfig{Target: k.target, Server: strings.Replace(k.api.Server, "127.0.0.1", "localhost", 1), Dir: dir})
 	must(t, err)
 	_, err = again.Status(t.Context()) // the certificate is for another name
 	faulty(t, err, "certificate is not accepted", "--scale-server")

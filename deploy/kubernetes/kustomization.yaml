@@ -23,15 +23,17 @@ configMapGenerator:
       # Change it only for a restore: three coordinators with empty directories create a new, empty bank.
       - DATA_DIR=/data/journal
 
-# Change these only for a restore.
+# Change this only for a restore.
 replicas:
   - {name: netbank-coordinator, count: 3}
+# Recommended: [rollout, fallback, min-domains]. Each folder says what it does. Add restore only during a restore.
+# WARNING: without rollout, a change replaces coordinators even while another one is down, which closes the bank.
 components: []
 
 resources: [rbac.yaml, networkpolicy.yaml, services.yaml, ingress.yaml, coordinators.yaml, workers.yaml]
 patches:
   - path: node.yaml
-    target: {kind: StatefulSet|Deployment}
+    target: {kind: StatefulSet|Deployment, name: netbank-coordinator|netbank-worker}
 replacements:
   - source: {kind: ConfigMap, name: netbank-env, fieldPath: data.CUSTOMER_HOST}
     targets:

@@ -3,7 +3,8 @@
 bank-name: Example Bank
 core-addr: core.bank.example:8583
 core-pin: /core/core.pem
-# The ceiling on seats (calls to the core at a time) follows the core's capacity: netbank policy set --core-capacity.
+# Payments a second that the core can do. The waiting room and the ceiling on seats (calls to the core at a time) follow from it.
+# core-capacity: 800
 core-seats-auto: true
 fair-line: true
 # After a restore, take no new payment before the bank is reconciled: it may have been paid already.

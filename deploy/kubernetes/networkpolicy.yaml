@@ -1,5 +1,5 @@
 # Everybody may connect to the ports for customers and partners, but only netbank's own nodes to the port for other nodes. The operator port
-# listens on loopback. Metrics are for the namespace in which Prometheus runs.
+# listens on loopback. Metrics are for the namespace in which Prometheus runs, and for the rollout.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -20,5 +20,7 @@ spec:
     - from:
         - namespaceSelector:
             matchLabels: {kubernetes.io/metadata.name: monitoring}
+        - podSelector:
+            matchLabels: {app.kubernetes.io/component: rollout}
       ports:
         - {protocol: TCP, port: metrics}

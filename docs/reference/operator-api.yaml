@@ -2785,6 +2785,7 @@ components:
         node: {type: integer}
         role: {type: string, enum: [coordinator, worker]}
         address: {type: string, description: "Address for other nodes."}
+        host: {type: string, description: "Name of its machine or pod."}
         operator: {type: string, description: "URL of its operator port."}
         voter: {type: boolean}
         leader: {type: boolean}

@@ -109,6 +109,8 @@ type ClusterNode struct {
 	NotReadyPhrases, WarningPhrases []*phrase.Phrase
 	// Stopping says that the node is being stopped in order, or has been. It may still count as up.
 	Stopping bool
+	// Host is the name of the node's machine or pod; empty: not known.
+	Host string
 }
 
 // States of a standby worker.

@@ -144,7 +144,7 @@ func nodeOf(n ClusterNode) Node {
 		Node: uint32(n.Node), Role: n.Role, Address: n.Address, Operator: n.Operator, Voter: n.Voter, Leader: n.Leader, Self: n.Self,
 		State: NodeUnknown, Version: n.Version, Old: n.Old, Refused: n.Refused, Core: n.Core, Ready: n.Ready, Serving: n.Serving, NotReady: append([]string{}, n.NotReady...),
 		Since: utcOrNil(n.Since), Draining: utcOrNil(n.Draining), CertificateEnd: utcOrNil(n.CertificateEnd), Standby: n.Standby, Load: n.Load,
-		Stopping: n.Stopping,
+		Stopping: n.Stopping, Host: n.Host,
 	}
 	switch {
 	case n.Self:

@@ -163,7 +163,7 @@ func isExpress(ctx *fasthttp.RequestCtx) bool {
 
 // refuseUnseen answers a call that did nothing, and whose key nobody has looked up.
 func (a *API) refuseUnseen(ctx *fasthttp.RequestCtx) {
-	a.refuseWith(ctx, "the bank cannot record the request now"+repeatWithKey)
+	a.refuseWith(ctx, unseenDetail)
 }
 
 func (a *API) refuseAtGate(ctx *fasthttp.RequestCtx, p *partner, r *cluster.Refusal) {

@@ -81,6 +81,9 @@ var (
 // repeatWithKey ends the detail of a refused debit or refund if the bank cannot speak for earlier calls with its key.
 const repeatWithKey = "; this call did nothing, but an earlier one with its idempotency key may have: repeat it with the same key"
 
+// unseenDetail is that of a call that did nothing, and whose key nobody has looked up.
+const unseenDetail = "the bank cannot record the request now" + repeatWithKey
+
 // unavailable returns a problem with the status 503.
 func unavailable(reason, detail string) *problemKind {
 	return &problemKind{503, typeCapacity, "Temporary Reduced Capacity", "SERVICE_UNAVAILABLE", detail, reason}
@@ -123,6 +126,11 @@ func (a *API) problem(ctx *fasthttp.RequestCtx, kind *problemKind) {
 
 // problemDetail answers with a problem document. The detail may quote the request: it is escaped.
 func (a *API) problemDetail(ctx *fasthttp.RequestCtx, kind *problemKind, detail string) {
+	a.rememberProblem(ctx, writeProblem(ctx, kind, detail), kind)
+}
+
+// writeProblem returns the document's reference.
+func writeProblem(ctx *fasthttp.RequestCtx, kind *problemKind, detail string) string {
 	id := ctx.Response.Header.Peek(headerRequestID)
 	if len(id) == 0 {
 		id = setRequestID(ctx)
@@ -137,7 +145,6 @@ func (a *API) problemDetail(ctx *fasthttp.RequestCtx, kind *problemKind, detail 
 	b = append(b, `,"code":"`...)
 	b = append(b, kind.code...)
 	reference := edge.Reference(ctx)
-	a.rememberProblem(ctx, reference, kind)
 	if kind.reason != "" {
 		b = append(b, `","reason":"`...)
 		b = append(b, kind.reason...)
@@ -151,6 +158,7 @@ func (a *API) problemDetail(ctx *fasthttp.RequestCtx, kind *problemKind, detail 
 	ctx.Response.SetBodyRaw(b)
 	ctx.SetContentType("application/problem+json")
 	ctx.SetStatusCode(kind.status)
+	return reference
 }
 
 // newSecurityHeaders returns the headers of every answer, as the OWASP REST Security Cheat Sheet recommends. Some of them
@@ -179,6 +187,10 @@ func (a *API) refuse(ctx *fasthttp.RequestCtx, kind *problemKind, policy, name s
 	a.problem(ctx, kind)
 	a.refused.Add(ctx, kind.reason)
 	a.countRefusal(ctx, kind.reason)
+	setRetryHeaders(ctx, policy, name, wait)
+}
+
+func setRetryHeaders(ctx *fasthttp.RequestCtx, policy, name string, wait time.Duration) {
 	seconds := retrySeconds(wait)
 	header := &ctx.Response.Header
 	header.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(seconds, 10))
@@ -204,6 +216,17 @@ func (a *API) shortage(wait time.Duration) (*problemKind, time.Duration) {
 // refuseBusy is capacity for a caller that knows the reason.
 func (a *API) refuseBusy(ctx *fasthttp.RequestCtx, kind *problemKind, wait time.Duration) {
 	a.refuse(ctx, kind, `"capacity";q=`+strconv.Itoa(a.limits.CreatesInFlight)+`;qu="concurrent-requests"`, "capacity", edge.Spread(wait))
+}
+
+// NewFallback returns a handler that refuses every request with the reason no-leader. It is for a server that answers in place of the
+// nodes while none of them is ready.
+func NewFallback() fasthttp.RequestHandler {
+	hardening := newSecurityHeaders()
+	return func(ctx *fasthttp.RequestCtx) {
+		hardening.Set(ctx)
+		writeProblem(ctx, problemNoLeader, unseenDetail)
+		setRetryHeaders(ctx, `"capacity";q=0;qu="concurrent-requests"`, "capacity", edge.Spread(capacityWait))
+	}
 }
 
 // capacityWait is the shortest Retry-After of a 503.

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
@@ -32,6 +34,18 @@ type drainState struct {
 	since     journal.Millis // an operator has it drained; 0: nobody has
 	applied   time.Time      // when this node took that up, or became idle
 	reason    string
+}
+
+// metric tells a rollout in Kubernetes why this node's pod is not ready.
+func (v *drainState) metric() prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "netbank_node_drained", Help: "1 while an operator has drained this node, otherwise 0."}, func() float64 {
+		v.lock.Lock()
+		defer v.lock.Unlock()
+		if v.since > 0 {
+			return 1
+		}
+		return 0
+	})
 }
 
 // stop makes the node send its clients away for good. It is idempotent.

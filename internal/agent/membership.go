@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -86,6 +87,7 @@ func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 		WarningPhrases: reportedWarnings(a.conditions(), s), Serving: a.activity.served.Load(), Left: a.left(), Pressure: a.pressure.Load(),
 		CoreSilent: a.judgedSilent(), Checksums: c.SettingChecksums(), Activity: a.ownActivity(), Verdict: a.monitor.Report(), Capacity: a.capacity.Report(),
 	}
+	local.Host, _ = os.Hostname() // empty if it is not known
 	local.Expiring = a.expiries.Report()
 	local.Outlier = a.outliers.reports()
 	local.PassedOver = a.updateOutliers()

@@ -60,7 +60,7 @@ func (o opsCluster) standbyState(n *membership.NodeStatus) string {
 
 func clusterNodeOf(n *membership.NodeStatus) ops.ClusterNode {
 	node := ops.ClusterNode{
-		Node: n.Node, Role: n.Role.String(), Address: n.Address, Operator: n.Operator, Voter: n.Voter, Leader: n.Leader, Self: n.Self,
+		Node: n.Node, Role: n.Role.String(), Address: n.Address, Host: n.Host, Operator: n.Operator, Voter: n.Voter, Leader: n.Leader, Self: n.Self,
 		Up: n.Up, Since: n.Since, Applied: n.Applied, Lag: n.Lag, Known: n.Known,
 		Version: n.Version, CertificateEnd: n.CertificateEnd, Warnings: n.Warnings,
 		Draining: n.Draining, DrainReason: n.DrainReason, Left: n.Left, Ready: n.Ready, NotReady: n.NotReady, Serving: n.Serving,

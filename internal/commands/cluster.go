@@ -87,7 +87,8 @@ func (t *terminal) printMembers(m *ops.Members, asked *operator) {
 	fmt.Fprintln(table, "NODE\tROLE\tSTATE\tREADY\tCORE\tENTRY\tBEHIND\tCERTIFICATE UNTIL\tADDRESS\tOPERATOR\tVERSION")
 	for _, n := range m.Nodes {
 		fmt.Fprintln(table, strings.Join([]string{
-			nodeColumn(n), roleColumn(n), n.State, readyColumn(n), coreColumn(n), numberColumn(n.Applied), numberColumn(n.Lag), dayColumn(n.CertificateEnd), dash(n.Address), dash(n.Operator), dash(n.Version),
+			nodeColumn(n), roleColumn(n), n.State, readyColumn(n), coreColumn(n), numberColumn(n.Applied), numberColumn(n.Lag), dayColumn(n.CertificateEnd),
+			dash(cmp.Or(n.Address, n.Host)), dash(n.Operator), dash(n.Version),
 		}, "\t"))
 	}
 	_ = table.Flush()

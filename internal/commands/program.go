@@ -13,6 +13,7 @@ import (
 
 	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/kubernetes"
 )
 
 const description = `A bank's net-banking front end: login and confirmation in front of its core.
@@ -100,6 +101,8 @@ type Program struct {
 	ShowVersion kong.VersionFlag `name:"version" help:"Print the version."`
 
 	Derive agent.Derive `cmd:"" help:"Hash passwords for the node that started this process." hidden:""`
+
+	Kubernetes kubernetes.Command `cmd:"" help:"What the chart's pods run beside the nodes." hidden:""`
 }
 
 // Main runs a command with the standard streams of the process, and returns the exit code.

@@ -36,6 +36,9 @@ func section(page, heading string, replace ...string) step {
 
 func happens(command string) step { return step{command: command} }
 
+// scenario is the function of that name in a lab's file scenario.
+func scenario(name string) step { return happens("scenario " + strings.ReplaceAll(name, " ", "_")) }
+
 var (
 	// checkout is one whose programs are built.
 	checkout = happens(`ln -s "$source"/{Makefile,LICENSE,*.md,bench,deploy,docs} . && ln -s /run/programs bin && make() { command make -o build "$@"; }`)

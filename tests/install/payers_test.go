@@ -118,3 +118,46 @@ func (p *payers) visit(pays bool) error {
 	_, err = partner.Cancel(created.PaymentID)
 	return err
 }
+
+// failoverMax is how soon after the loss of a balancer a new payment must be settled.
+const failoverMax = 5 * time.Second
+
+// payAround pays once. Payments must then succeed "throughout" a command, or "soon" after its beginning.
+func payAround(t *testing.T, task, command string) {
+	p := newPayers(t)
+	p.awaitPayment()
+	switch task {
+	case "throughout":
+		defer p.start()()
+		t.Log(sh(t, command))
+	case "soon":
+		began := time.Now()
+		sh(t, command)
+		p.awaitPayment()
+		took := time.Since(began)
+		t.Logf("a new payment was settled %.1f s after: %s", took.Seconds(), command)
+		if took > failoverMax {
+			t.Errorf("that is more than %v", failoverMax)
+		}
+	}
+}
+
+// awaitPayment sends a new customer twice a second, until one has paid.
+func (p *payers) awaitPayment() {
+	results := make(chan error)
+	limit := time.After(20 * time.Second)
+	for arrival := time.After(0); ; {
+		select {
+		case <-arrival:
+			arrival = time.After(500 * time.Millisecond)
+			go func() { results <- p.visit(true) }()
+		case err := <-results:
+			if err == nil {
+				return
+			}
+			p.Log(err)
+		case <-limit:
+			p.Fatal("no payment was settled")
+		}
+	}
+}

@@ -29,17 +29,18 @@ var (
 	// staying commands run in a terminal of their own.
 	staying = regexp.MustCompile(`^make run|^bin/netbank-lab (dev|crowd)|^netbank console$| &$`)
 	// looking commands change nothing, so a reader repeats them until the bank is ready.
-	looking = regexp.MustCompile(`^netbank (\w+ )?(status|show)$|^jq `)
+	looking = regexp.MustCompile(`^(kubectl exec \S+ -- /)?netbank (\w+ )?(status|show)$|^jq `)
 )
 
 // reader types the commands of the manual into one shell, and compares their output with the page's.
 type reader struct {
 	*shell
-	keys    io.Writer
-	codes   *bufio.Scanner    // the exit code of each command
-	stuck   bool              // a command has not ended, so the shell takes no other
-	outputs int               // files so far
-	times   map[string]string // what was printed in place of a time on the page; later commands get that
+	keys     io.Writer
+	codes    *bufio.Scanner    // the exit code of each command
+	patience time.Duration     // for a command's end
+	stuck    bool              // a command has not ended, so the shell takes no other
+	outputs  int               // files so far
+	times    map[string]string // what was printed in place of a time on the page; later commands get that
 }
 
 func newReader(t *testing.T) *reader {
@@ -58,7 +59,7 @@ func newReader(t *testing.T) *reader {
 func startReader(s *shell, program string, args ...string) *reader {
 	t := s.T
 	t.Helper()
-	r := &reader{shell: s, times: map[string]string{}}
+	r := &reader{shell: s, patience: patience, times: map[string]string{}}
 	ctx, cancel := context.WithCancel(context.Background())
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that a lab can remove its cgroups
@@ -109,7 +110,7 @@ func (r *reader) enter(command string) (file, code string) {
 		if ok {
 			return file, r.codes.Text()
 		}
-	case <-time.After(patience):
+	case <-time.After(r.patience):
 	}
 	r.stuck = true
 	r.Fatalf("no end of\n$ %s\n%s", command, read(r.T, file))

@@ -8,13 +8,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"testing"
-	"time"
 )
-
-// scenario is the function of that name in testdata/systemd/scenario.
-func scenario(name string) step { return happens("scenario " + strings.ReplaceAll(name, " ", "_")) }
 
 // prepared is step 1 of the installation, without chrony, because the machines have the host's clock.
 func prepared(deb, balancers, workers string) []step {
@@ -116,47 +111,4 @@ func (r *reader) saveJournals() {
 	}
 	r.enter(`mkdir machines; for disk in /run/lab/10.*; do
 		journalctl -D $disk/root/var/log/journal -u 'netbank*' -u keepalived -n 20 >machines/${disk##*/}.log; done`)
-}
-
-// failoverMax is how soon after the loss of a balancer a new payment must be settled.
-const failoverMax = 5 * time.Second
-
-// payAround pays once. Payments must then succeed "throughout" a command, or "soon" after its beginning.
-func payAround(t *testing.T, task, command string) {
-	p := newPayers(t)
-	p.awaitPayment()
-	switch task {
-	case "throughout":
-		defer p.start()()
-		t.Log(sh(t, command))
-	case "soon":
-		began := time.Now()
-		sh(t, command)
-		p.awaitPayment()
-		took := time.Since(began)
-		t.Logf("a new payment was settled %.1f s after: %s", took.Seconds(), command)
-		if took > failoverMax {
-			t.Errorf("that is more than %v", failoverMax)
-		}
-	}
-}
-
-// awaitPayment sends a new customer twice a second, until one has paid.
-func (p *payers) awaitPayment() {
-	results := make(chan error)
-	limit := time.After(20 * time.Second)
-	for arrival := time.After(0); ; {
-		select {
-		case <-arrival:
-			arrival = time.After(500 * time.Millisecond)
-			go func() { results <- p.visit(true) }()
-		case err := <-results:
-			if err == nil {
-				return
-			}
-			p.Log(err)
-		case <-limit:
-			p.Fatal("no payment was settled")
-		}
-	}
 }

@@ -85,6 +85,9 @@ const dialer = "internal/dialer"
 // secretFile is one too, because keys and tokens are read alike.
 const secretFile = "internal/secretfile"
 
+// kubeAPI is one too, because scaling and the commands for Kubernetes share it.
+const kubeAPI = "internal/kubeapi"
+
 // outliers is one too, because the agent decides what the members' reports carry.
 const outliers = "internal/outlier"
 
@@ -100,7 +103,7 @@ const passwordHash = "session/derive"
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", wire, "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", pacing, presence, waitingRules, sizing, conditions, timeText, dialer, secretFile, outliers, identityClient, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", wire, "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", pacing, presence, waitingRules, sizing, conditions, timeText, dialer, secretFile, kubeAPI, outliers, identityClient, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -113,7 +116,7 @@ func TestImportsRunOneWay(t *testing.T) {
 	allowed := map[string][]string{
 		"cluster/journal": {},
 		"cluster/gate":    {pacing},
-		"cluster":         {"cluster/journal", "cluster/gate", wire, waitingRules, pacing, presence, sizing, timeText, dialer, secretFile, outliers},
+		"cluster":         {"cluster/journal", "cluster/gate", wire, waitingRules, pacing, presence, sizing, timeText, dialer, secretFile, kubeAPI, outliers},
 		"session":         {"cluster/journal", "cluster/gate", passwordHash},
 		passwordHash:      {},
 		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, pacing, conditions, dialer, identityClient},
@@ -129,6 +132,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		"core-adapter":    {yamlReader, dialer},
 		dialer:            {},
 		secretFile:        {},
+		kubeAPI:           {dialer, secretFile},
 		outliers:          {"cluster/journal"},
 		authenticator:     {},
 		"deploy":          {},
@@ -136,7 +140,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		"bench":           {"core-adapter", "cluster/gate", waitingRules, sizing, authenticator, passwordHash}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
 			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, dialer, authenticator, passwordHash,
-			secretFile, outliers, identityClient,
+			secretFile, kubeAPI, outliers, identityClient,
 		},
 	}
 	allowed["cmd"] = append([]string{"internal"}, allowed["internal"]...)

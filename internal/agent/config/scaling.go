@@ -77,6 +77,7 @@ func (c *Config) checkAutoscaler() error {
 	switch auto, err := expansion.Parse(c.ScaleAuto); {
 	case err != nil:
 		return exit.Usage("--scale-auto: %w", err)
+	case c.Role == peer.Worker.String(): // it may share the coordinators' file, and scales nothing
 	case auto.On() && c.Scale == "":
 		return exit.Usage("--scale-auto needs --scale; add --scale standby, local, exec or kubernetes")
 	case c.Scale == ScaleLocal && auto.Max > scaling.SlotsMax:

@@ -19,13 +19,14 @@ import (
 	"netbank/internal/secretfile"
 )
 
-// operatorFlags count only without a folder, because the environment may lead to another bank than the folder's.
+// operatorFlags count only without a folder or on request, because the environment may lead to another bank than the folder's.
 type operatorFlags struct {
-	Operator          string `help:"URLs of the coordinators' operator ports, separated by commas. With a folder, this and the next four are ignored." env:"NETBANK_OPERATOR" group:"Any other bank:" placeholder:"URL"`
+	Operator          string `help:"URLs of the coordinators' operator ports, separated by commas. With a folder, this and the next four need --other-operator." env:"NETBANK_OPERATOR" group:"Any other bank:" placeholder:"URL"`
 	OperatorTokenFile string `help:"File with an operator's token." type:"path" env:"NETBANK_OPERATOR_TOKEN_FILE" group:"Any other bank:"`
 	OperatorCA        string `name:"operator-ca" help:"Authority that signs the certificate of the operator port (PEM file)." type:"path" env:"NETBANK_OPERATOR_CA" group:"Any other bank:"`
 	OperatorCert      string `help:"An operator's client certificate (PEM file)." type:"path" env:"NETBANK_OPERATOR_CERT" group:"Any other bank:"`
 	OperatorKey       string `help:"Private key of --operator-cert (PEM file)." type:"path" env:"NETBANK_OPERATOR_KEY" group:"Any other bank:"`
+	OtherOperator     bool   `help:"Use --operator instead of the ports in the folder of 'netbank init', as for a bank in Kubernetes." group:"Any other bank:"`
 }
 
 const (
@@ -37,16 +38,19 @@ func (s *staging) operatorPorts() (ports []harness.Client, err error) {
 	f := s.flags.operatorFlags
 	if d := s.target.demo; d != nil {
 		f = operatorFlags{Operator: d.Operator.URL, OperatorTokenFile: d.Path(d.Operator.TokenFile)}
-	} else if bank := s.target.initialised; bank != nil {
+	} else if bank := s.target.initialised; bank != nil && !f.OtherOperator {
 		env := map[string]string{}
 		for _, variable := range bank.OperatorEnv(s.flags.Dir) {
 			name, value, _ := strings.Cut(variable, "=")
 			env[name] = value
 		}
-		f = operatorFlags{env["NETBANK_OPERATOR"], env["NETBANK_OPERATOR_TOKEN_FILE"], env["NETBANK_OPERATOR_CA"], env["NETBANK_OPERATOR_CERT"], env["NETBANK_OPERATOR_KEY"]}
+		f = operatorFlags{
+			Operator: env["NETBANK_OPERATOR"], OperatorTokenFile: env["NETBANK_OPERATOR_TOKEN_FILE"],
+			OperatorCA: env["NETBANK_OPERATOR_CA"], OperatorCert: env["NETBANK_OPERATOR_CERT"], OperatorKey: env["NETBANK_OPERATOR_KEY"],
+		}
 	}
 	if f.Operator == "" {
-		return nil, exit.Usage("--operator is missing; without a folder, give the operator port and its credentials as for `netbank status`")
+		return nil, exit.Usage("--operator is missing; without a folder, or with --other-operator, give the operator port and its credentials as for `netbank status`")
 	}
 	transport := &http.Transport{MaxIdleConnsPerHost: callsAtOnce, DialContext: (&net.Dialer{Timeout: dialLimit}).DialContext}
 	if strings.HasPrefix(f.Operator, "https:") {

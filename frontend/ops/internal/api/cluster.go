@@ -77,6 +77,7 @@ type Node struct {
 	Serving        bool        `json:"serving"`            // it has answered a request; false: it has not, or that is not known
 	Standby        string      `json:"standby,omitempty"`  // of a standby worker: idle, active or down
 	Stopping       bool        `json:"stopping,omitempty"` // it is being stopped in order, or has been
+	Host           string      `json:"host,omitempty"`     // name of its machine or pod
 
 	Load *expansion.Pressure `json:"load,omitempty"` // missing: not known
 }
