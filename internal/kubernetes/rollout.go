@@ -28,7 +28,7 @@ type Rollout struct {
 }
 
 var errDrained = errors.New("a drained coordinator may be stopped at any time, so no other is replaced; " +
-	"run `netbank node undrain`, and start the rollout again")
+	"run `netbank node undrain N --reason TEXT`, and start the rollout again")
 
 type statefulSet struct {
 	Metadata struct{ Generation int64 }

@@ -55,7 +55,7 @@ var kubernetesStories = map[string][]step{
 		section(onKubernetes, "1. Stop all nodes"),
 		happens("kubectl delete pvc data-netbank-coordinator-{0,1}"),
 		section(onKubernetes, "2. Restore one coordinator"),
-		scenario("the restored bank is closed until it is reconciled"),
+		scenario("the restored bank is closed and held"),
 		section(onKubernetes, "3. Add the others, and open the bank"),
 		scenario("the old journal cannot be chosen by mistake"),
 		scenario("pays"),
@@ -72,6 +72,8 @@ var kubernetesStories = map[string][]step{
 		happens(`echo 'scale-auto: max=3' >>deploy/kubernetes/netbank.yaml`),
 		section(withKustomize, "Change a setting"),
 		scenario("the fallback answers only without a leader"),
+		scenario("the kustomization restores a backup"),
+		scenario("the restored bank is closed and held"),
 		scenario("the books agree"),
 	}),
 }

@@ -1,0 +1,232 @@
+//go:build install
+
+package install
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/goccy/go-yaml"
+
+	"netbank/tests/programs"
+)
+
+// exampleValues describe the same bank as the kustomization does.
+const exampleValues = `
+image: {repository: registry.bank.example/netbank, tag: VERSION}
+customerHost: pay.bank.example
+archive: {url: s3://bank-archive/netbank, endpoint: https://s3.bank.example}
+settings:
+  core-addr: core.bank.example:8583
+  message-gateway: https://sms.bank.example/v1/messages
+  message-gateway-token-file: /gateway/token
+  proxy-from: [10.0.0.10]
+`
+
+// helm is a command that finds no cluster.
+const helm = "KUBECONFIG=/dev/null helm "
+
+// newChartShell returns a shell with a copy of deploy, and with the example's values.yaml.
+func newChartShell(t *testing.T) *shell {
+	cache, err := os.UserCacheDir()
+	check(t, err)
+	s := newShell(t, filepath.Join(cache, "netbank", "bin"))
+	source, err := filepath.Abs(root)
+	check(t, err)
+	check(t, os.WriteFile(filepath.Join(s.home, "values.yaml"), []byte(exampleValues), 0o600))
+	s.run(`command -v helm && command -v kustomize || { echo "run 'make needs'"; false; }`, fmt.Sprintf("cp -rL %q/deploy .", source))
+	return s
+}
+
+// fields has the values of manifests by their paths, such as Service/netbank-partners.spec.ports.0.port.
+type fields map[string]string
+
+// parseManifests flattens a stream of objects.
+func parseManifests(t *testing.T, stream string) fields {
+	t.Helper()
+	all := fields{}
+	for text := range strings.SplitSeq(stream, "\n---\n") {
+		var object map[string]any // of any kind
+		check(t, yaml.Unmarshal([]byte(text), &object))
+		one := fields{}
+		one.add(t, "", object)
+		for path, value := range one {
+			all[one[".kind"]+"/"+one[".metadata.name"]+path] = value
+		}
+	}
+	return all
+}
+
+func (f fields) add(t *testing.T, path string, value any) {
+	switch v := value.(type) {
+	case nil:
+	case map[string]any:
+		for key, inner := range v {
+			if file, isText := inner.(string); isText && key == "netbank.yaml" {
+				inner = nil
+				check(t, yaml.Unmarshal([]byte(file), &inner))
+			}
+			f.add(t, path+"."+key, inner)
+		}
+	case []any:
+		for i, inner := range v {
+			// The order of things with names does not matter.
+			named, _ := inner.(map[string]any)
+			f.add(t, fmt.Sprint(path, ".", cmp.Or(named["name"], any(i))), inner)
+		}
+	default:
+		f[path] = fmt.Sprint(v)
+	}
+}
+
+func (s *shell) chart(flags string) fields {
+	s.Helper()
+	return parseManifests(s.T, s.run(helm+"template netbank deploy/helm/netbank "+flags))
+}
+
+// kustomization returns what it gives after these edits of kustomization.yaml, and with the settings that a new bank turns on.
+func (s *shell) kustomization(edits string) fields {
+	s.Helper()
+	text := s.run(`rm -rf edited; cp -r deploy/kubernetes edited; cd edited`, `sed -i '`+edits+`' kustomization.yaml`,
+		`sed -i -E 's/^# (prefix-cookies|confirm-freeze|book-later):/\1:/' netbank.yaml`, "kustomize build")
+	return parseManifests(s.T, regexp.MustCompile(`(netbank-(config|env))-\w{10}\b`).ReplaceAllString(text, "$1"))
+}
+
+// ownFields are those that only one of the two has, because Helm and kustomize start jobs and notice changes in different ways.
+var ownFields = regexp.MustCompile(`^\w+/netbank-check|\.annotations\.(helm\.sh|checksum)/|^CronJob/[^.]+\.(kind|spec\.schedule|spec\.suspend)$|^Job/[^.]+\.kind$`)
+
+func TestChart_HasTheObjectsOfTheKustomization(t *testing.T) {
+	s := newChartShell(t)
+	f := func(flags, edits string) {
+		t.Helper()
+		chart, kustomized := s.chart("-f values.yaml "+flags), fields{}
+		maps.DeleteFunc(chart, func(path, _ string) bool { return ownFields.MatchString(path) })
+		for path, value := range s.kustomization(edits) {
+			if !ownFields.MatchString(path) {
+				kustomized[strings.NewReplacer("CronJob/", "Job/", ".spec.jobTemplate", "").Replace(path)] = value
+			}
+		}
+		both := maps.Clone(chart)
+		maps.Copy(both, kustomized)
+		for _, path := range slices.Sorted(maps.Keys(both)) {
+			if chart[path] != kustomized[path] {
+				t.Errorf("%s is %q in the chart, and %q in the kustomization", path, chart[path], kustomized[path])
+			}
+		}
+		if chart["StatefulSet/netbank-coordinator.spec.updateStrategy.type"] != "OnDelete" {
+			t.Error("Kubernetes would replace the coordinators by itself")
+		}
+	}
+	f("", `s/^components: .*/components: [rollout, fallback, min-domains]/`)
+	f("--set restore.enabled=true,coordinators.replicas=0,dataDir=/data/journal-2",
+		`s/^components: .*/components: [rollout, fallback, min-domains, restore]/; s/count: 3/count: 0/; s|=/data/journal|&-2|`)
+}
+
+// Its released steps use `kubectl rollout status`, a partition, and as few machines as there are.
+func TestKustomization_KeepsItsRollingUpdateWithoutComponents(t *testing.T) {
+	all := newChartShell(t).kustomization("")
+	if all["StatefulSet/netbank-coordinator.spec.replicas"] != "3" {
+		t.Error("there are no three coordinators")
+	}
+	for path := range all {
+		if regexp.MustCompile(`updateStrategy|minDomains|^\w+/netbank-(rollout|fallback)`).MatchString(path) {
+			t.Errorf("%s is there without a component", path)
+		}
+	}
+}
+
+func TestChart_PassesLintAndHasTheProgramsVersion(t *testing.T) {
+	s := newChartShell(t)
+	s.run(helm+"lint --strict deploy/helm/netbank --set trial=true",
+		helm+"lint --strict deploy/helm/netbank -f values.yaml --set monitoring.serviceMonitor=true,monitoring.prometheusRule=true")
+	version := regexp.MustCompile(`\d+\.\d+\.\d+`).FindString(s.run(programs.Bank + " version"))
+	for _, page := range []string{"deploy/helm/netbank/Chart.yaml", "deploy/Dockerfile", "docs/kubernetes.md"} {
+		for _, named := range regexp.MustCompile(`(?m)(?:^(?:appV|v)ersion: |-t netbank[\w-]*:)(\S+)`).FindAllStringSubmatch(read(t, root, page), -1) {
+			if named[1] != version {
+				t.Errorf("%s has %q, but the program is %s", page, named[0], version)
+			}
+		}
+	}
+}
+
+func TestChart_RefusesWrongValuesByName(t *testing.T) {
+	s := newChartShell(t)
+	f := func(flags, want string) {
+		t.Helper()
+		s.expect([]string{"if " + helm + "template netbank deploy/helm/netbank " + flags + " >/dev/null; then false; fi"}, want)
+	}
+	f("", "--set trial=true")
+	f("--set trail=true", "trail")
+	f("--set-string trial=false", "/trial")
+	f("-f values.yaml --set coordinators.replicas=2", "/coordinators/replicas")
+	f("-f values.yaml --set coordinators.replicas=1", "no quorum")
+	f("-f values.yaml --set customerHost=https://pay.bank.example", "/customerHost")
+	f("-f values.yaml --set customerHost=", "customerHost is missing")
+	f("-f values.yaml --set archive.url=/mnt/archive", "/archive/url")
+	f("-f values.yaml --set dataDir=/tmp/journal", "/dataDir")
+	f("-f values.yaml --set settings.data-dir=/data/other", "settings.data-dir is set by the chart")
+	f("-f values.yaml --set trial=true", "settings.core-addr is set by the chart in a trial")
+}
+
+func TestChart_ValuesReachTheirObjects(t *testing.T) {
+	s := newChartShell(t)
+	check(t, os.WriteFile(filepath.Join(s.home, "more.yaml"), []byte(`
+settings: {events-bytes: 4294967296, session-cache: 1000000, bank-name: "No: 1 {{ 银行 }}", fair-line: false, book-later: null}
+files: {logo.png: iVBORw==}
+monitoring: {serviceMonitor: true, prometheusRule: true, labels: {release: own}}
+`), 0o600))
+	all := s.chart("-f values.yaml -f more.yaml")
+	const settings = "ConfigMap/netbank-config.data.netbank.yaml."
+	for path, want := range (fields{
+		settings + "events-bytes": "4294967296", settings + "session-cache": "1000000", settings + "bank-name": "No: 1 {{ 银行 }}",
+		settings + "fair-line": "false", settings + "book-later": "",
+		"ConfigMap/netbank-check-config.binaryData.logo.png":  "iVBORw==",
+		"ServiceMonitor/netbank.metadata.labels.release":      "own",
+		"ServiceMonitor/netbank.spec.endpoints.0.interval":    "15s",
+		"Service/netbank-metrics.spec.ports.metrics.port":     "9091",
+		"PrometheusRule/netbank.metadata.labels.release":      "own",
+		"PrometheusRule/netbank.spec.groups.netbank.interval": "15s",
+	}) {
+		if all[path] != want {
+			t.Errorf("%s is %q, want %q", path, all[path], want)
+		}
+	}
+	alerts := parseManifests(t, read(t, root, "deploy/prometheus/alerts.yaml"))
+	for path, want := range alerts {
+		if got := all["PrometheusRule/netbank.spec"+path[1:]]; got != want {
+			t.Errorf("the rule %s is %q, want %q", path, got, want)
+		}
+	}
+}
+
+func TestChart_EveryPodGetsPullSecretsAndPriority_AndOnlyATrialHasSimulatedParts(t *testing.T) {
+	s := newChartShell(t)
+	f := func(flags string, wantPods, wantSimulated int) {
+		t.Helper()
+		all := s.chart(flags + " --set imagePullSecrets[0].name=registry,priorityClassName=bank")
+		pods, simulated := 0, 0
+		for path, value := range all {
+			if pod, isPod := strings.CutSuffix(path, ".securityContext.runAsNonRoot"); isPod {
+				pods++
+				if all[pod+".priorityClassName"] != "bank" || all[pod+".imagePullSecrets.registry.name"] == "" {
+					t.Errorf("%s lacks the priority class or the pull secret", pod)
+				}
+			}
+			if strings.HasSuffix(path, ".image") && strings.Contains(value, "netbank-lab") {
+				simulated++
+			}
+		}
+		if pods != wantPods || simulated != wantSimulated {
+			t.Errorf("%s: %d kinds of pods, of which %d are the lab's; want %d and %d", flags, pods, simulated, wantPods, wantSimulated)
+		}
+	}
+	f("--set trial=true", 7, 2)
+	f("-f values.yaml --set restore.enabled=true,coordinators.replicas=0", 6, 0)
+}
