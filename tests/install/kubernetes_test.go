@@ -50,6 +50,7 @@ var kubernetesStories = map[string][]step{
 		section(onKubernetes, "Change a setting, or upgrade"),
 		scenario("no request fails in a rollout"),
 		scenario("the fallback answers only without a leader"),
+		happens("scenario lose_disk 2"),
 		section(onKubernetes, "A coordinator has lost its disk"),
 		scenario("pays"),
 		section(onKubernetes, "1. Stop all nodes"),
