@@ -4,6 +4,7 @@ bank-name: Example Bank
 core-addr: core.bank.example:8583
 core-pin: /core/core.pem
 # Payments a second that the core can do. The waiting room and the ceiling on seats (calls to the core at a time) follow from it.
+# It is stored once; later, use `netbank policy set --core-capacity`.
 # core-capacity: 800
 core-seats-auto: true
 fair-line: true

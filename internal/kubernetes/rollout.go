@@ -92,7 +92,7 @@ func (r *Rollout) run(ctx context.Context) error {
 			progressed = time.Now()
 		case time.Since(progressed) > r.Wait:
 			return fmt.Errorf("gave up after %v, and left the other coordinators as they are: %w; "+
-				"`kubectl describe pod` and `kubectl logs` say why; mend that, and start the rollout again", r.Wait, err)
+				"`kubectl describe pod` and `kubectl logs` say why, and docs/kubernetes.md what to do if an upgrade fails", r.Wait, err)
 		case err.Error() != told:
 			told = err.Error()
 			fmt.Fprintln(r.out, "waiting:", told)

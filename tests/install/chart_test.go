@@ -48,11 +48,14 @@ func newChartShell(t *testing.T) *shell {
 // fields has the values of manifests by their paths, such as Service/netbank-partners.spec.ports.0.port.
 type fields map[string]string
 
+// hashedName matches the names that Helm and kustomize derive from the content of a ConfigMap.
+var hashedName = regexp.MustCompile(`(netbank-(config|env))-\w{10}\b`)
+
 // parseManifests flattens a stream of objects.
 func parseManifests(t *testing.T, stream string) fields {
 	t.Helper()
 	all := fields{}
-	for text := range strings.SplitSeq(stream, "\n---\n") {
+	for text := range strings.SplitSeq(hashedName.ReplaceAllString(stream, "$1"), "\n---\n") {
 		var object map[string]any // of any kind
 		check(t, yaml.Unmarshal([]byte(text), &object))
 		one := fields{}
@@ -96,11 +99,11 @@ func (s *shell) kustomization(edits string) fields {
 	s.Helper()
 	text := s.run(`rm -rf edited; cp -r deploy/kubernetes edited; cd edited`, `sed -i '`+edits+`' kustomization.yaml`,
 		`sed -i -E 's/^# (prefix-cookies|confirm-freeze|book-later):/\1:/' netbank.yaml`, "kustomize build")
-	return parseManifests(s.T, regexp.MustCompile(`(netbank-(config|env))-\w{10}\b`).ReplaceAllString(text, "$1"))
+	return parseManifests(s.T, text)
 }
 
-// ownFields are those that only one of the two has, because Helm and kustomize start jobs and notice changes in different ways.
-var ownFields = regexp.MustCompile(`^\w+/netbank-check|\.annotations\.(helm\.sh|checksum)/|^CronJob/[^.]+\.(kind|spec\.schedule|spec\.suspend)$|^Job/[^.]+\.kind$`)
+// ownFields are those that only one of the two has, because only Helm runs hooks and guards.
+var ownFields = regexp.MustCompile(`^\w+/netbank-(check|journal)|\.annotations\.helm\.sh/|^CronJob/[^.]+\.(kind|spec\.schedule|spec\.suspend)$|^Job/[^.]+\.kind$`)
 
 func TestChart_HasTheObjectsOfTheKustomization(t *testing.T) {
 	s := newChartShell(t)

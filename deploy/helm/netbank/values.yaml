@@ -35,6 +35,7 @@ settings:
   # core-addr: core.bank.example:8583
   core-pin: /core/core.pem
   # Payments a second that the core can do. The waiting room and the number of seats follow from it.
+  # It is stored once; later, use `netbank policy set --core-capacity`.
   # core-capacity: 800
   core-seats-auto: true
   # The addresses or the network of the Ingress controller.
@@ -68,6 +69,7 @@ coordinators:
   rolloutWait: 3m
   # An upgrade leaves the coordinators below this number as they are, unless their pods are deleted.
   partition: 0
+  # These two cannot change. To grow a disk, edit its claim.
   storage: 50Gi
   # It must support ReadWriteOncePod. Default: the cluster's default class.
   storageClassName: ""

@@ -66,6 +66,12 @@ data:
   {{- end }}
 {{- end }}
 
+{{- define "netbank.configName" }}netbank-config-{{ include "netbank.config" . | sha256sum | trunc 10 }}{{ end }}
+{{- define "netbank.envName" }}netbank-env-{{ include "netbank.env" . | sha256sum | trunc 10 }}{{ end }}
+
+{{/* Not empty while the pod that restores is part of the release. */}}
+{{- define "netbank.restoring" }}{{ if and .Values.restore.enabled (eq (int .Values.coordinators.replicas) 0) }}true{{ end }}{{ end }}
+
 {{- define "netbank.customerHost" -}}
 {{ required "customerHost is missing; name the host to which customers come, or try netbank with --set trial=true" .Values.customerHost | quote }}
 {{- end }}

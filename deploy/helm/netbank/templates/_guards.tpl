@@ -1,18 +1,35 @@
 {{/* Changes that would lose the journal or its quorum. Only a command that reaches the cluster can look things up. */}}
 {{- define "netbank.guards" }}
-{{- $dataDir := dig "data" "DATA_DIR" .Values.dataDir (lookup "v1" "ConfigMap" .Release.Namespace "netbank-env") }}
-{{- $restoring := and .Values.restore.enabled (eq (int .Values.coordinators.replicas) 0) }}
-{{- if and (ne $dataDir .Values.dataDir) (not $restoring) }}
-  {{- fail (printf "dataDir is %s, but the bank's journal is in %s; write that into your values. Only a restore changes it" .Values.dataDir $dataDir) }}
-{{- end }}
-{{- if and (eq (int .Values.coordinators.replicas) 1) (not .Values.restore.enabled) }}
-  {{- fail "coordinators.replicas is 1, which has no quorum except during a restore; write 3" }}
-{{- end }}
 {{- $wasTrial := lookup "v1" "Secret" .Release.Namespace "netbank-trial" }}
 {{- if and $wasTrial (not .Values.trial) }}
   {{- fail "this namespace has a trial, whose journal and keys must not meet a real core; keep --set trial=true, or use another namespace" }}
 {{- end }}
 {{- if and .Values.trial (not $wasTrial) (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "data-netbank-coordinator-0") }}
   {{- fail "this namespace has a bank's journal, but not the keys of a trial; leave out trial, or use another namespace" }}
+{{- end }}
+{{- $journal := lookup "v1" "ConfigMap" .Release.Namespace "netbank-journal" }}
+{{- $inUse := dig "data" "dataDir" "" $journal }}
+{{- if include "netbank.restoring" . }}
+  {{- if eq $inUse .Values.dataDir }}
+    {{- fail (printf "dataDir is %s, which has the bank's journal; give the restored one a new directory" $inUse) }}
+  {{- end }}
+{{- else if and $journal (ne $inUse .Values.dataDir) }}
+  {{- /* Three coordinators with empty directories would create a new, empty bank. */}}
+  {{- $pod := lookup "v1" "Pod" .Release.Namespace "netbank-restore" }}
+  {{- $succeeded := eq (dig "status" "phase" "" $pod) "Succeeded" }}
+  {{- $sameDirectory := contains (include "netbank.envName" .) (toJson $pod.spec) }}
+  {{- if not (and $succeeded $sameDirectory) }}
+    {{- fail (printf "dataDir is %s, to which the pod netbank-restore has not restored a journal; complete the restore, or write the directory in use (%s)" .Values.dataDir (default "none" $inUse)) }}
+  {{- end }}
+{{- end }}
+{{- with (lookup "apps/v1" "StatefulSet" .Release.Namespace "netbank-coordinator").spec }}
+  {{- $old := (first .volumeClaimTemplates).spec }}
+  {{- $new := include "netbank.claim" $ | fromYaml }}
+  {{- if or (ne $old.resources.requests.storage $new.resources.requests.storage) (ne (get $old "storageClassName") (get $new "storageClassName")) }}
+    {{- fail (printf "coordinators.storage and storageClassName cannot change; write %s and %q again. To grow a disk, edit its claim" $old.resources.requests.storage (get $old "storageClassName")) }}
+  {{- end }}
+{{- end }}
+{{- if and (eq (int .Values.coordinators.replicas) 1) (not .Values.restore.enabled) }}
+  {{- fail "coordinators.replicas is 1, which has no quorum except during a restore; write 3" }}
 {{- end }}
 {{- end }}

@@ -18,17 +18,12 @@
 - --scale-kubernetes=deployments/netbank-worker
 {{- end }}
 
-{{- define "netbank.annotations" -}}
-{{- $checksum := print (include "netbank.config" .) (include "netbank.env" .) | sha256sum }}
-{{- toJson (merge (dict "checksum/config" $checksum) .Values.podAnnotations) }}
-{{- end }}
-
 {{- define "netbank.container" -}}
 name: netbank
 image: {{ include "netbank.image" . }}
 command: [/netbank, serve, {{ include "netbank.command" . }}]
 envFrom:
-  - configMapRef: {name: netbank-env}
+  - configMapRef: {name: {{ include "netbank.envName" . }}}
 readinessProbe:
   httpGet: {path: /readyz, port: customers}
   periodSeconds: 2

@@ -1,5 +1,5 @@
 {{- /* Runs `netbank config check` with the new image and settings, as both roles, before anything changes. A new trial has no secrets yet. */}}
-{{- $hook := ternary "pre-upgrade" "pre-install,pre-upgrade" .Values.trial }}
+{{- $hook := ternary "pre-upgrade,pre-rollback" "pre-install,pre-upgrade,pre-rollback" .Values.trial }}
 {{- range $name := list "config" "env" }}
 apiVersion: v1
 kind: ConfigMap

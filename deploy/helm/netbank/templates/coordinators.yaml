@@ -36,7 +36,7 @@ spec:
   template:
     metadata:
       labels: {{ $labels }}
-      annotations: {{ include "netbank.annotations" . }}
+      annotations: {{ toJson .Values.podAnnotations }}
     spec:
       serviceAccountName: netbank-coordinator
       terminationGracePeriodSeconds: 120
@@ -73,7 +73,7 @@ spec:
             - {name: join, mountPath: /join, readOnly: true}
             {{- include "netbank.archiveMount" . | nindent 12 }}
       volumes:
-        - {name: config, configMap: {name: netbank-config}}
+        - {name: config, configMap: {name: {{ include "netbank.configName" . }}}}
         {{- include "netbank.volumes" . | nindent 8 }}
         - {name: join, secret: {secretName: netbank-coordinator-token, defaultMode: 0440, optional: true}}
         {{- include "netbank.archiveVolume" . | nindent 8 }}

@@ -26,6 +26,15 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: netbank-fallbac
 subjects:
   - {kind: ServiceAccount, name: netbank-fallback}
 ---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: netbank-fallback
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/component: fallback}
+---
 # Unlike those of a Deployment, its pods have names that the role can list.
 apiVersion: apps/v1
 kind: StatefulSet

@@ -1,4 +1,4 @@
-{{- if and .Values.restore.enabled (eq (int .Values.coordinators.replicas) 0) }}
+{{- if include "netbank.restoring" . }}
 {{- if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "data-netbank-coordinator-0") }}
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -31,7 +31,7 @@ spec:
         - --kek-file=/kek/kek
         - --yes
       envFrom:
-        - configMapRef: {name: netbank-env}
+        - configMapRef: {name: {{ include "netbank.envName" . }}}
       stdin: true
       stdinOnce: true
       {{- include "netbank.restricted" . | nindent 6 }}

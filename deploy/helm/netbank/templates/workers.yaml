@@ -21,7 +21,7 @@ spec:
   template:
     metadata:
       labels: {{ $labels }}
-      annotations: {{ include "netbank.annotations" . }}
+      annotations: {{ toJson .Values.podAnnotations }}
     spec:
       serviceAccountName: netbank-worker
       automountServiceAccountToken: false
@@ -47,5 +47,5 @@ spec:
           volumeMounts:
             {{- include "netbank.mounts" . | nindent 12 }}
       volumes:
-        - {name: config, configMap: {name: netbank-config}}
+        - {name: config, configMap: {name: {{ include "netbank.configName" . }}}}
         {{- include "netbank.volumes" . | nindent 8 }}

@@ -47,6 +47,8 @@ metadata:
   name: netbank-core
 spec:
   serviceName: netbank-core
+  # Otherwise a pod that does not start would never be replaced.
+  podManagementPolicy: Parallel
   selector:
     matchLabels: {{ $labels }}
   template:
