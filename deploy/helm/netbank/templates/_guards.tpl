@@ -16,7 +16,8 @@
 {{- else if and $journal (ne $inUse .Values.dataDir) }}
   {{- /* Three coordinators with empty directories would create a new, empty bank. */}}
   {{- $pod := lookup "v1" "Pod" .Release.Namespace "netbank-restore" }}
-  {{- $succeeded := eq (dig "status" "phase" "" $pod) "Succeeded" }}
+  {{- $container := dig "status" "containerStatuses" (list dict) $pod | first }}
+  {{- $succeeded := eq (dig "state" "terminated" "reason" "" $container) "Completed" }}
   {{- $sameDirectory := contains (include "netbank.envName" .) (toJson $pod.spec) }}
   {{- if not (and $succeeded $sameDirectory) }}
     {{- fail (printf "dataDir is %s, to which the pod netbank-restore has not restored a journal; complete the restore, or write the directory in use (%s)" .Values.dataDir (default "none" $inUse)) }}
