@@ -120,7 +120,7 @@ test-systemd: build bin/netbank_0.4.0.deb ## install, break, upgrade and remove 
 
 test-kubernetes: build ## follow the page on Kubernetes under a real kubelet, and break the bank; needs root and micromamba, and installs what else it needs
 	GO=$(GO) .ci/needs-kubernetes
-	$(call tier,kubernetes) -v
+	$(call tier,kubernetes) -v -timeout 40m
 
 # The release's fixtures lack the files of its package, so this needs git's history.
 bin/netbank_0.4.0.deb: | build
