@@ -236,6 +236,22 @@ func (c *testCluster) leader() *testNode {
 	return leader
 }
 
+// status is what a node says of itself.
+func (c *testCluster) status(n *testNode) (s ops.Status) {
+	c.T.Helper()
+	must(c.T, c.call(n, http.MethodGet, "/api/v1/status", nil, &s))
+	return s
+}
+
+// awaitApplied waits until these coordinators have applied what the leader has.
+func (c *testCluster) awaitApplied(nodes ...*testNode) {
+	c.T.Helper()
+	applied := c.status(c.leader()).Applied
+	for _, n := range nodes {
+		c.Await(n.Name+" to apply the leader's entries", func() bool { return c.status(n).Applied >= applied })
+	}
+}
+
 // number gives a node's number in the cluster.
 func (c *testCluster) number(n *testNode) uint32 {
 	c.T.Helper()

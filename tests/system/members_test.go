@@ -140,10 +140,3 @@ func TestACoordinatorComesBackAtAnotherAddress(t *testing.T) {
 	c.Node = c.leader().process
 	c.audit()
 }
-
-// status is what a node says of itself.
-func (c *testCluster) status(n *testNode) (s ops.Status) {
-	c.T.Helper()
-	must(c.T, c.call(n, http.MethodGet, "/api/v1/status", nil, &s))
-	return s
-}

@@ -54,8 +54,7 @@ func TestQueue_SurvivesItsNodesAndChargesOnlyWhoStays(t *testing.T) {
 	cancels.reads("Payment cancelled")
 	signsOut.submit("/sign-out?", nil)
 	must(t, c.call(leader, http.MethodPost, "/api/v1/customers/"+blocked.name+"/block", map[string]string{"reason": "stolen"}, nil))
-	applied := c.status(leader).Applied
-	c.Await("the block has reached the node that shows the pages", func() bool { return c.status(followers[1]).Applied >= applied })
+	c.awaitApplied(followers[1]) // it shows the pages
 	stopped.Signal(syscall.SIGTERM)
 	killed.Kill()
 	leader.Kill()

@@ -73,6 +73,7 @@ func (c *selfHelp) enrol(who demo.Identity) flow.PasskeyDevice {
 		err = customer.AddPasskey(passkeytest.New(c.Demo.Customer.URL))
 	}
 	must(c.T, err)
+	c.awaitApplied(c.nodes[:3]...) // a node looks passkeys up without asking the leader
 	return customer.Passkey
 }
 
