@@ -96,8 +96,12 @@ func TestKubernetes(t *testing.T) {
 	// One at a time, because they allow no failed request.
 	for name, story := range kubernetesStories {
 		t.Run(name, func(t *testing.T) {
-			r := startReader(newShell(t), lab, "bash")
-			r.patience = 6 * time.Minute // a rollout waits for DNS at each coordinator
+			s := newShell(t)
+			if name == "trial" { // its time must hold with a slow name server too
+				s.env = append(s.env, "NETBANK_DNS_CACHE_SECONDS=30")
+			}
+			r := startReader(s, lab, "bash")
+			r.patience = 6 * time.Minute // longer than a rollout waits
 			r.do(`export tests; cp -rL "$source/deploy" .`)
 			defer r.savePodLogs()
 			r.play(story)
