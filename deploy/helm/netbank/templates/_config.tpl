@@ -26,7 +26,6 @@ operator-token-file: /run/netbank/operator.token
 
 {{/* The content of the ConfigMap with netbank.yaml. */}}
 {{- define "netbank.config" -}}
-{{- include "netbank.guards" . }}
 {{- $settings := include "netbank.fixedSettings" . | fromYaml }}
 {{- $arguments := list "customer-url" "data-dir" "role" "peer-addr" "peer-advertise" "bootstrap-expect" "join-token-file" "archive" "archive-credentials" "scale" "scale-kubernetes" }}
 {{- $fixed := concat (keys $settings) $arguments }}

@@ -1,5 +1,5 @@
-{{/* Changes that would lose the journal or its quorum. Only a command that reaches the cluster can look things up. */}}
-{{- define "netbank.guards" }}
+{{- /* Refuses changes that would lose the journal or its quorum. Only a command that reaches the cluster can look things up.
+Helm renders subdirectories first, so these messages come before those about missing values. */}}
 {{- $wasTrial := lookup "v1" "Secret" .Release.Namespace "netbank-trial" }}
 {{- if and $wasTrial (not .Values.trial) }}
   {{- fail "this namespace has a trial, whose journal and keys must not meet a real core; keep --set trial=true, or use another namespace" }}
@@ -32,5 +32,4 @@
 {{- end }}
 {{- if and (eq (int .Values.coordinators.replicas) 1) (not .Values.restore.enabled) }}
   {{- fail "coordinators.replicas is 1, which has no quorum except during a restore; write 3" }}
-{{- end }}
 {{- end }}
