@@ -46,7 +46,7 @@ func (p goPackage) library() bool {
 	top, _, _ := strings.Cut(dir, "/")
 	shared := slices.Contains([]string{
 		"internal/waiting", "internal/waiting/pacing", "internal/waiting/presence",
-		"internal/sizing", "internal/timetext", "internal/health", "internal/dialer", "internal/secretfile", "internal/outlier", "internal/oidc",
+		"internal/sizing", "internal/timetext", "internal/health", "internal/dialer", "internal/secretfile", "internal/outlier", "internal/oidc", "internal/kubeapi",
 	}, dir)
 	private := slices.Contains([]string{"cmd", "tests", "internal"}, top) && !shared
 	return ours && p.Name != "main" && len(p.GoFiles) > 0 && !private
