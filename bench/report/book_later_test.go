@@ -25,6 +25,25 @@ func TestBookLater_OnlyPhasesWithCountsAreDrawn(t *testing.T) {
 	}
 }
 
+func TestBookLater_ASaleIsDrawnWithABarForEachBankAndFigure(t *testing.T) {
+	one := []int64{1}
+	sales := []Sale{
+		{Name: "with bookBy", PaidPercent: 100, StayMedianSeconds: 18, StayP95Seconds: 42},
+		{Name: "the line alone", PaidPercent: 41, StayMedianSeconds: 55, StayP95Seconds: 117},
+	}
+	r := &Result{Phases: []Phase{{Name: "sale", BookLater: &BookLater{Came: one, Confirmed: one, Paid: one, PaidWithout: one, Sales: sales}}}}
+	dir := t.TempDir()
+	if err := r.Write(dir); err != nil {
+		t.Fatal(err)
+	}
+	plot, err := os.ReadFile(filepath.Join(dir, "sale-compared.svg"))
+	for _, label := range []string{"with bookBy", "100 %", "18 s", "42 s", "the line alone", "41 %", "55 s", "117 s"} {
+		if !strings.Contains(string(plot), ">"+label+"<") {
+			t.Errorf("the plot lacks %q: %v", label, err)
+		}
+	}
+}
+
 func TestBookLater_ItsRuleIsListedOnlyIfPaymentsWereAccepted(t *testing.T) {
 	for _, accepted := range []map[string]int{nil, {"ACSC": 1}} {
 		r := &Result{Audit: &audit.Report{Accepted: accepted}}

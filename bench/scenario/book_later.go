@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"runtime"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -35,11 +36,12 @@ const (
 // bookLater measures what bookBy gains in a sale and in an outage.
 func bookLater() *Scenario {
 	return &Scenario{
-		Name:     "book-later",
-		Help:     "a sale of four times the core's capacity, and five minutes without a core: who pays, with and without bookBy?",
-		Defaults: Options{Seconds: 120, Customers: 12_500, CoreModel: "servers:4", CoreSeats: 64, Line: true},
-		Short:    Options{Seconds: 1, Customers: 500, Pace: .01},
-		run:      func(ctx context.Context, b *bench) error { return b.bookLater(ctx) },
+		Name:          "book-later",
+		Help:          "a sale of four times the core's capacity, and five minutes without a core: who pays, with and without bookBy?",
+		Defaults:      Options{Seconds: 120, Customers: 12_500, CoreModel: "servers:4", CoreSeats: 64, Line: true},
+		Short:         Options{Seconds: 1, Customers: 500, Pace: .01},
+		optionalPeers: []string{HAProxy},
+		run:           func(ctx context.Context, b *bench) error { return b.bookLater(ctx) },
 	}
 }
 
@@ -49,6 +51,7 @@ type laterArm struct {
 	name     string
 	within   time.Duration // until the seller's bookBy; 0: it has none
 	delay    time.Duration // of its load
+	proxy    Proxy         // takes the place of the bank's admission control
 	phases   []report.Phase
 	groups   []people.Job // the first is the seller's customers
 	changes  []coreChange
@@ -86,6 +89,12 @@ func (b *bench) bookLater(ctx context.Context) (err error) {
 	refusing := b.newCase("refusing-core")
 	silent := b.newCase("silent-core")
 	arms := []*laterArm{idle, sale.with, sale.without, refusing.with, refusing.without, silent.with, silent.without}
+	var proxied *laterArm
+	if slices.Contains(b.Peers, HAProxy) {
+		proxied = b.newArm("sale-haproxy", 0)
+		proxied.proxy = Proxy{Peer: HAProxy, MaxConn: b.top.Knee, Queues: true}
+		arms = append(arms, proxied)
+	}
 	for _, a := range arms {
 		b.Do(a.name + ": starting a bank")
 		defer a.lower()
@@ -99,12 +108,17 @@ func (b *bench) bookLater(ctx context.Context) (err error) {
 	sale.with.addSale()
 	sale.without.addSale()
 	sale.without.delay = 5 * b.measure() / 4 // two sales at once could fill two processors
+	if proxied != nil {
+		proxied.addSale()
+		proxied.delay = 3 * b.measure()
+	}
 	refusing.addOutage("refuses connections", coreRefuses)
 	silent.addOutage("is silent", coreSilent)
 	if err := b.runArms(ctx, arms); err != nil {
 		return err
 	}
 	b.judgeSale(sale, idle)
+	b.compareBanks(sale, proxied)
 	b.judgeOutage(refusing)
 	b.judgeOutage(silent)
 	b.note("It is an assumption that half of the customers leave a line within %v. Their times are lognormal, so the others leave later.", b.paced(time.Minute))
@@ -131,6 +145,8 @@ func (b *bench) newArm(name string, within time.Duration) *laterArm {
 func (a *laterArm) start(ctx context.Context) (err error) {
 	capacity := max(int(math.Round(a.top.DebitsPerSecond)), 1)
 	bank := Bank{PasswordHash: "cheap", CoreCapacity: capacity, OtherPartner: true, Mandates: true, BookLater: bookWithin, Beside: true}
+	bank.Proxy = a.proxy
+	bank.AdmissionOff = a.proxy.Peer != ""
 	if err := a.raise(ctx, bank); err != nil {
 		return err
 	}
@@ -152,6 +168,7 @@ func (a *laterArm) add(suffix, what, kind string, multiple float64, during time.
 	if kind == people.Flow {
 		job.Habits = a.customers(people.Patient())
 		job.Habits.Queues = a.paced(laterStay)
+		job.Habits.Spins = a.proxy.Queues
 		job.Connections = customerConnections
 		job.Trace = true
 	}

@@ -67,6 +67,35 @@ func (b *bench) judgeSale(c laterCase, idle *laterArm) {
 	b.draw(c)
 }
 
+// compareBanks sets the same sale at each bank side by side. proxied is nil without HAProxy.
+func (b *bench) compareBanks(c laterCase, proxied *laterArm) {
+	sales := []report.Sale{c.with.sale("with bookBy"), c.without.sale("the line alone")}
+	if proxied != nil {
+		sales = append(sales, proxied.sale("tuned HAProxy"))
+		b.noteFront(&Front{Name: proxied.name, Proxy: proxied.proxy})
+		b.note("Behind HAProxy nobody sees a line. All sign in and type a code, and wait up to %v for the answer. After a refusal they try again, "+
+			"up to three times in all.", people.QueueWatch)
+		_, paid := paidOf(sellerGroup)(proxied)
+		_, small := paidOf(smallGroup)(proxied)
+		_, again := proxied.actedAgain()
+		b.tell(report.Headline{
+			Name: c.name + ": paid behind HAProxy", Value: sales[2].PaidPercent, Unit: "% of all who came",
+			Against: "the seller has bookBy", Baseline: sales[0].PaidPercent,
+			Text: fmt.Sprintf("%s. Had to act again: %s. Of the small partner's customers, %s.", paid, again, small),
+		})
+	}
+	b.result.Phase(c.with.name).BookLater.Sales = sales
+}
+
+func (a *laterArm) sale(name string) report.Sale {
+	var stays []time.Duration
+	for _, w := range a.outcomes[sellerGroup].Waits {
+		stays = append(stays, w.Stayed)
+	}
+	paid, _ := paidOf(sellerGroup)(a)
+	return report.Sale{Name: name, PaidPercent: paid, StayMedianSeconds: waitAt(stays, .5), StayP95Seconds: waitAt(stays, .95)}
+}
+
 func (b *bench) judgeOutage(c laterCase) {
 	b.judge(c, "paid", "% of all who came", atLeast(98), paidOf(sellerGroup))
 	b.judge(c, "had to act again", "customers", atMost(0), (*laterArm).actedAgain)

@@ -43,6 +43,28 @@ func TestBookLater_FiguresCountAllWhoCameAndOnlyWhatHasSettled(t *testing.T) {
 	}
 }
 
+func TestBookLater_HAProxyIsComparedOnlyIfItWasMeasured(t *testing.T) {
+	f := func(proxied *laterArm, want ...report.Sale) {
+		t.Helper()
+		b, _ := recording(1, 0)
+		drawn := new(report.BookLater)
+		b.result.Phases = []report.Phase{{Name: "with", BookLater: drawn}}
+		c := laterCase{with: fourCustomers(), without: fourCustomers()}
+		delete(c.without.settled, "booked")
+		b.compareBanks(c, proxied)
+		if !slices.Equal(drawn.Sales, want) {
+			t.Errorf("%+v, want %+v", drawn.Sales, want)
+		}
+	}
+	with := report.Sale{Name: "with bookBy", PaidPercent: 50, StayMedianSeconds: 3, StayP95Seconds: 60}
+	without := report.Sale{Name: "the line alone", PaidPercent: 25, StayMedianSeconds: 3, StayP95Seconds: 60}
+	f(nil, with, without)
+	proxied := fourCustomers()
+	proxied.settled = nil
+	proxied.outcomes = append(proxied.outcomes, proxied.outcomes[sellerGroup]) // as the small partner's
+	f(proxied, with, without, report.Sale{Name: "tuned HAProxy", StayMedianSeconds: 3, StayP95Seconds: 60})
+}
+
 func TestBookLater_UseOfTheCoreCountsUntilBacklogAndLineAreEmpty(t *testing.T) {
 	a := fourCustomers()
 	if use, text := a.coreUse(); use != 75 {

@@ -53,7 +53,7 @@ type SignInPeer struct {
 // checkPeers returns an error if the options about peers do not apply to the scenario.
 func (s *Scenario) checkPeers(o *Options) error {
 	for _, peer := range o.Peers {
-		if known := s.Defaults.Peers; len(known) == 0 {
+		if known := slices.Concat(s.Defaults.Peers, s.optionalPeers); len(known) == 0 {
 			return fmt.Errorf("scenario: %s has no peers; see %s and %s", s.Name, peersOverloadScenario, peersSignInScenario)
 		} else if !slices.Contains(known, peer) {
 			return fmt.Errorf("scenario: %s has no peer %q; it has %s", s.Name, peer, strings.Join(known, ", "))

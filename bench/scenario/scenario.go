@@ -26,7 +26,9 @@ type Scenario struct {
 	cluster bool
 	// anyNodes means that it takes either.
 	anyNodes bool
-	run      func(ctx context.Context, b *bench) error
+	// optionalPeers are measured only if Options.Peers names them.
+	optionalPeers []string
+	run           func(ctx context.Context, b *bench) error
 }
 
 // Scenarios returns all scenarios in the recommended reading order.

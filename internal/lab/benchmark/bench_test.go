@@ -128,11 +128,11 @@ func TestFairLineMeasuresEachSaleAtItsOwnBank(t *testing.T) {
 	}
 }
 
-// Seven banks run at once and are audited. Whether a target is met is not looked at.
+// Eight banks run at once and are audited. Whether a target is met is not looked at.
 func TestBookLaterAcceptsOnlyThePaymentsWithBookBy(t *testing.T) {
 	onlyInLongRuns(t)
-	r := measured(t, "book-later", "--short")
-	if len(r.Headlines) != 13 || len(r.Audits) != 7 {
+	r := measured(t, "book-later", "--short", "--peers", "haproxy")
+	if len(r.Headlines) != 14 || len(r.Audits) != 8 {
 		t.Errorf("headlines %+v, audits %+v", r.Headlines, r.Audits)
 	}
 	for _, a := range r.Audits {
@@ -142,7 +142,7 @@ func TestBookLaterAcceptsOnlyThePaymentsWithBookBy(t *testing.T) {
 			t.Errorf("%s: audit %+v, drawn %+v", a.Of, a.Report, p.BookLater)
 		}
 	}
-	for _, name := range []string{"idle", "sale-without"} {
+	for _, name := range []string{"idle", "sale-without", "sale-haproxy"} {
 		if got, want := r.Phase(name).Offered, r.Phase("sale-with-bookBy").Offered; got != want {
 			t.Errorf("%s has %d customers, want the sale's %d", name, got, want)
 		}

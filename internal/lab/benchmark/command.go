@@ -374,7 +374,7 @@ func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 	addIf(o.Slowdown, "--slowdown")
 	addIf(o.DebitLoad > 0, "--debit-load %v", o.DebitLoad)
 	addIf(o.Stated, "--state-capacity")
-	addIf(len(s.Defaults.Peers) > 0, "--peers %s", cmp.Or(strings.Join(o.Peers, ","), "none"))
+	addIf(len(s.Defaults.Peers)+len(o.Peers) > 0, "--peers %s", cmp.Or(strings.Join(o.Peers, ","), "none"))
 	addIf(o.Only != "", "--arm %s", o.Only)
 	addIf(s.Defaults.MandateShare > 0, "--mandate-share %v", o.MandateShare)
 	addIf(o.Debits > 0, "--debits %d", o.Debits)

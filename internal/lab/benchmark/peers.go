@@ -24,7 +24,7 @@ import (
 
 // PeerFlags are the flags of the comparisons with other products.
 type PeerFlags struct {
-	Peers       []string `help:"Measure only these peers: haproxy, envoy, keycloak; or none. Default: all of the scenario." group:"peers-overload, peers-sign-in:"`
+	Peers       []string `help:"Measure only these peers: haproxy, envoy, keycloak; or none. Default: all of the scenario, but none in book-later." group:"peers-overload, peers-sign-in, book-later:"`
 	Core        string   `help:"The core behind the bank: flat, knee, five-calls, twenty-servers, postgres (must be installed), or simulated (as defined by the scenario and --core-model)." enum:"simulated,postgres,flat,knee,five-calls,twenty-servers" default:"simulated" group:"overload, peers-overload:"`
 	Arm         string   `help:"Measure only this arm: netbank, haproxy-knee, haproxy-queue, haproxy-high, haproxy-low or envoy." group:"peers-overload:"`
 	HistoryRows int      `help:"Rows that PostgreSQL reads for each debit, which lowers its peak. 0: a million." group:"overload, peers-overload:"`
