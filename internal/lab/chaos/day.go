@@ -85,8 +85,8 @@ func (t *trial) runDay(ctx context.Context, length time.Duration) error {
 		}
 	}
 	all.Wait()
-	debits, pages := byChannel(t.attempts)
-	for _, c := range []channel{debits, pages} {
+	debits, pages, later := byChannel(t.attempts)
+	for _, c := range []channel{debits, pages, later} {
 		unpaid := slices.DeleteFunc(slices.Clone(c.attempts), func(a attempt) bool { return a.settled })
 		say("  %d of %d %s failed or were late; %d were not seen to settle", countFailed(c.attempts), len(c.attempts), c.name, len(unpaid))
 	}
@@ -101,9 +101,10 @@ type channel struct {
 
 // byChannel separates the attempts, and takes out the wait in line, which judgeSale judges. Each begins at its customer's turn,
 // unless it is late only with the time that it lost before the line. A fault would otherwise seem to last as long as the line.
-func byChannel(attempts []attempt) (debits, pages channel) {
+func byChannel(attempts []attempt) (debits, pages, later channel) {
 	debits.name = "debits"
 	pages.name = "payments on the pages"
+	later.name = "payments with bookBy"
 	for _, a := range attempts {
 		a.took -= a.waited
 		fromTurn := a
@@ -111,23 +112,28 @@ func byChannel(attempts []attempt) (debits, pages channel) {
 		if a.inTime() || !fromTurn.inTime() {
 			a.at += a.waited
 		}
-		if a.kind == plainDebit {
+		switch a.kind {
+		case plainDebit:
 			debits.attempts = append(debits.attempts, a)
-		} else {
+		case laterPayment:
+			later.attempts = append(later.attempts, a)
+		default:
 			pages.attempts = append(pages.attempts, a)
 		}
 	}
-	return debits, pages
+	return debits, pages, later
 }
 
-// judgeSale checks that the sale has had a line, and that the hospital's customers have hardly waited in it.
+// judgeSale checks that the sale has had a line, and that the hospital's customers and those with a bookBy have hardly waited in it.
 func judgeSale(length time.Duration, attempts []attempt) error {
 	begins, ends := planSale(length)
 	shop := medianWait(attempts, shopPayment, begins, ends)
 	hospital := medianWait(attempts, hospitalPayment, begins, ends)
-	say("  the sale: the median wait in line was %.1f s for the shop, and %.1f s for the hospital", shop.Seconds(), hospital.Seconds())
-	if shop <= shortWait || hospital > shortWait {
-		return fmt.Errorf("during the sale, the shop's customers and only they should wait for more than %v", shortWait)
+	later := medianWait(attempts, laterPayment, begins, ends)
+	say("  the sale: the median wait in line was %.1f s for the shop, %.1f s with bookBy, and %.1f s for the hospital",
+		shop.Seconds(), later.Seconds(), hospital.Seconds())
+	if shop <= shortWait || max(hospital, later) > shortWait {
+		return fmt.Errorf("during the sale, the shop's customers without bookBy and only they should wait for more than %v", shortWait)
 	}
 	return nil
 }
@@ -170,8 +176,8 @@ func (t *trial) runPeriod(ctx context.Context, p period) error {
 	t.lock.Lock()
 	attempts := t.attempts // which are only appended to
 	t.lock.Unlock()
-	debits, pages := byChannel(attempts)
-	return errors.Join(p.judge(debits), p.judge(pages))
+	debits, pages, later := byChannel(attempts)
+	return errors.Join(p.judge(debits), p.judge(pages), p.judge(later))
 }
 
 func (t *trial) sleepUntil(ctx context.Context, at time.Duration) bool {

@@ -27,6 +27,7 @@ var resources = [...]struct {
 	metric, title string
 	unit          float64
 }{
+	{"netbank_journal_backlog", "Accepted payments that wait in the backlog", 1},
 	{"process_resident_memory_bytes", "Resident memory in MB, of the node with the most", 1e6},
 	{"go_goroutines", "Goroutines, of the node with the most", 1},
 	{"process_open_fds", "Open files and sockets, of the node with the most", 1},
@@ -71,23 +72,24 @@ func drawDay(dir string, plan []period, attempts []attempt, used []usage) error 
 			return medianWait(attempts, kind, from, from+sampleEvery).Seconds()
 		})
 	}
-	debits, pages := byChannel(attempts)
-	payments := settledPanel("Customers who have paid on the pages or linked an account, a second; faults are shaded", pages)
+	debits, pages, later := byChannel(attempts)
+	payments := settledPanel("Customers without bookBy who have paid or linked an account, a second; faults are shaded", pages)
 	var names plot.ConstantTicks
 	for _, p := range plan {
 		label := p.role + ":\n" + strings.NewReplacer("core-", "", "-", "\n").Replace(string(p.fault))
 		names = append(names, plot.Tick{Value: (p.began + p.repaired).Minutes() / 2, Label: label})
 	}
 	payments.X.Tick.Marker = names
-	shop := waitPanel("Median wait in line of the shop's newcomers, in seconds", shopPayment)
+	shop := waitPanel("Median wait in line of the shop's newcomers without bookBy, in seconds", shopPayment)
 	hospital := waitPanel("The same for the hospital", hospitalPayment)
-	panels := [][]*plot.Plot{{payments}, {settledPanel("Debits settled a second", debits)}, {shop}, {hospital}}
+	confirmed := settledPanel("Customers with bookBy whose payment was accepted or paid, a second", later)
+	panels := [][]*plot.Plot{{payments}, {confirmed}, {settledPanel("Debits settled a second", debits)}, {shop}, {hospital}}
 	for k, r := range resources {
 		panels = append(panels, []*plot.Plot{panel(r.title, plan, len(used), func(i int) float64 { return used[i][k] })})
 	}
 	panels[len(panels)-1][0].X.Label.Text = "minutes"
 
-	canvas := vgsvg.New(840, 760)
+	canvas := vgsvg.New(840, 960)
 	whole := vgdraw.New(canvas)
 	whole.SetColor(color.White)
 	whole.Fill(whole.Rectangle.Path())

@@ -36,14 +36,15 @@ func TestADayFailsIfPaymentsRecoverLate(t *testing.T) {
 }
 
 func TestAPaymentOnThePagesIsJudgedFromItsTurn(t *testing.T) {
-	debits, pages := byChannel([]attempt{
+	debits, pages, later := byChannel([]attempt{
 		{kind: plainDebit, settled: true},
 		{kind: shopPayment, settled: true, at: time.Second, waited: time.Minute, took: time.Minute + paymentTimeMax},
 		{kind: firstDebit, settled: true, waited: time.Minute, took: time.Minute + paymentTimeMax + 1},
 		{kind: hospitalPayment, waited: time.Minute, took: time.Minute},
+		{kind: laterPayment},
 	})
-	if len(debits.attempts) != 1 || len(pages.attempts) != 3 {
-		t.Fatalf("%d debits, and %d on the pages", len(debits.attempts), len(pages.attempts))
+	if len(debits.attempts) != 1 || len(pages.attempts) != 3 || len(later.attempts) != 1 {
+		t.Fatalf("%d debits, %d on the pages, and %d with bookBy", len(debits.attempts), len(pages.attempts), len(later.attempts))
 	}
 	if first := pages.attempts[0]; first.at != time.Minute+time.Second || !first.inTime() || countFailed(pages.attempts) != 2 {
 		t.Errorf("%+v", pages.attempts)
@@ -55,7 +56,7 @@ func TestAFailureCountsBeforeTheLine_OnlyIfThePaymentWasInTimeFromItsTurn(t *tes
 	f := func(beforeLine, afterLine time.Duration, settled bool, wantAt time.Duration) {
 		t.Helper()
 		took := beforeLine + time.Minute + afterLine
-		_, pages := byChannel([]attempt{{kind: shopPayment, settled: settled, beforeLine: beforeLine, waited: time.Minute, took: took}})
+		_, pages, _ := byChannel([]attempt{{kind: shopPayment, settled: settled, beforeLine: beforeLine, waited: time.Minute, took: took}})
 		if a := pages.attempts[0]; a.at != wantAt || a.inTime() {
 			t.Errorf("%v before the line and %v after it: %+v", beforeLine, afterLine, a)
 		}
@@ -83,6 +84,19 @@ func TestADayFailsWithoutALine_OrIfTheHospitalWaitsInIt(t *testing.T) {
 	f(time.Minute, time.Second, true)
 	f(time.Minute, time.Minute, false)
 	f(0, 0, false)
+}
+
+func TestADayFailsIfCustomersWithBookByWaitInLine(t *testing.T) {
+	begins, _ := planSale(time.Hour)
+	f := func(wait time.Duration, passes bool) {
+		t.Helper()
+		err := judgeSale(time.Hour, []attempt{{kind: shopPayment, at: begins, waited: time.Minute}, {kind: laterPayment, at: begins, waited: wait}})
+		if (err == nil) != passes {
+			t.Errorf("they wait for %v: %v", wait, err)
+		}
+	}
+	f(shortWait, true)
+	f(shortWait+1, false)
 }
 
 func TestTheShortestDayCanFailAfterARepair(t *testing.T) {

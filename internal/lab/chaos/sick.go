@@ -36,10 +36,11 @@ type trial struct {
 	mandates   []string
 	began      time.Time // of the fault
 
-	lock     sync.Mutex
-	attempts []attempt
-	told     []audit.Told
-	seen     observed
+	lock       sync.Mutex
+	attempts   []attempt
+	told       []audit.Told
+	withBookBy []string // payments
+	seen       observed
 }
 
 // sickNode is a node with the means to make it sick.
@@ -222,6 +223,9 @@ func (t *trial) audit(ctx context.Context, earlier []audit.Request) error {
 		return err
 	}
 	if err := auditor.Await(ctx, false); err != nil {
+		return errors.Join(repeated, err)
+	}
+	if err := t.askForUnpaid(ctx, auditor, t.load.endpoints[leader.number-1].partner); err != nil {
 		return errors.Join(repeated, err)
 	}
 	report, err := auditor.CollectExpress(ctx, t.told, t.load.express(), false)

@@ -23,6 +23,7 @@ const (
 	firstDebit                  // after its customer has signed in and consented to the mandate
 	shopPayment                 // on the pages
 	hospitalPayment             // on the pages, for a second partner
+	laterPayment                // on the pages, for the shop and with a bookBy; it counts as settled once its customer is told that it is accepted
 )
 
 // attempt is one new payment.
