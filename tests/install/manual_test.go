@@ -18,7 +18,7 @@ const (
 	installing = "docs/install.md"
 	backup     = "docs/backup.md"
 	byHand     = "docs/manual-setup.md"
-	partners   = "docs/partner-guide.md"
+	partners   = "docs/partners.md"
 	sandbox    = "docs/partner-guide.md"
 	console    = "docs/console.md"
 )
@@ -66,8 +66,19 @@ var stories = map[string][]step{
 		section(readme, "Run a cluster"), happens(`bin/netbank-lab node list && bin/netbank-lab pay`),
 	},
 	"a partner": {
-		checkout, section(readme, "Run it"), section(sandbox, "Run the example partner"),
-		section(partners, "Make a first payment"), section(sandbox, "Confirm without a browser"),
+		checkout, section(readme, "Run it"), section(sandbox, "Make a first payment"), section(sandbox, "Listen for webhooks"),
+		section(sandbox, "Confirm without a browser"), section(sandbox, "Verify the webhook"), section(sandbox, "Refund and cancel"),
+		happens(`kill %% && { wait $!; cd ../..; }`), section(sandbox, "Run the example partner"),
+	},
+	"a new partner of an installed bank": slices.Concat(installed, []step{
+		happens(`echo 10.0.0.10 pay.bank.example >hosts && mount --bind hosts /etc/hosts`),
+		section(partners, "1. Get the partner's certificates"), section(partners, "2. Trust its authority"),
+		section(partners, "3. Import the partner"), section(partners, "4. Make the first call"),
+	}),
+	"a new partner on one machine": {
+		checkout, section(readme, "Install"), section(partners, "1. Get the partner's certificates"),
+		section(partners, "2. Trust its authority", "sh bank/deploy.sh", "sleep 10", deployed, ""),
+		section(partners, "3. Import the partner"), section(partners, "4. Make the first call", "pay.bank.example", "localhost"),
 	},
 	"one machine loses its journals": {
 		checkout, section(readme, "Install"), happens(archived), section(backup, "Practise on one machine"),
@@ -120,6 +131,9 @@ var stories = map[string][]step{
 		section(backup, "8. Open the bank again", "ssh 10.0.0.11 sudo systemctl start haproxy", "sh bank/deploy.sh haproxy"),
 	}),
 }
+
+// deployed is what docs/partners.md shows of deploy.sh, which a bank on one machine does not have.
+const deployed = "10.0.0.1: netbank-coordinator.service needs a restart for: partners-ca.pem\n…\n10.0.0.3: the node is ready"
 
 // archived waits until the archive has all that has happened.
 const archived = `. bank/operator/env; now=$(date +%FT%T); until [[ $(netbank archive status | grep -oP 'would reach \K.{19}') > $now ]]; do sleep 0.2; done`
