@@ -21,6 +21,9 @@ const (
 	partners   = "docs/partners.md"
 	sandbox    = "docs/partner-guide.md"
 	console    = "docs/console.md"
+	waiting    = "docs/waiting-room.md"
+	imports    = "docs/imports.md"
+	customers  = "docs/customers.md"
 )
 
 // step is the examples under a heading of a page, or else a command for what happens around the reader.
@@ -80,6 +83,27 @@ var stories = map[string][]step{
 		section(partners, "2. Trust its authority", "sh bank/deploy.sh", "sleep 10", deployed, ""),
 		section(partners, "3. Import the partner"), section(partners, "4. Make the first call", "pay.bank.example", "localhost"),
 	},
+	"a line": {
+		checkout, section(waiting, "Make a line to practise on"),
+		happens(`until netbank status | grep -q 'active: 4[5-9][0-9] waiting'; do sleep 0.5; done`), // the crowd has come
+		section(waiting, "Find out why customers wait"), section(waiting, "What the customer sees"), section(waiting, "JSON for apps"),
+		section(waiting, "Publish a notice"), section(waiting, "The longest wait"), section(waiting, "Who goes first"), section(waiting, "Identity provider"),
+	},
+	"nightly files": {
+		checkout, section(readme, "Install"), section(imports, "Import partners and customers"), section(imports, "Partners"),
+		section(imports, "A revoked credential never returns"), section(imports, "A phone number is in doubt"), section(imports, "Protected credentials"),
+		section(imports, "Same person or another"), section(imports, "Wider access is reported"), section(imports, "Bring existing agreements"),
+		section(imports, "Passwords from another system"), section(imports, "Approve an import"), section(imports, "Compare a request with the bank's export"),
+	},
+	"a customer calls": {
+		checkout, section(readme, "Install"), section(imports, "Import partners and customers"),
+		// Only the test customer has paid.
+		section(customers, "What happened to a payment?", "wang", "$(jq -r .username bank/test/customer.ndjson)"),
+		section(customers, "The customer has forgotten the password"), section(customers, "Lock a customer out"), section(customers, "Recover from a theft"),
+	},
+	"the whole cluster stops": slices.Concat(installed, []step{
+		section(installing, "7. Add standby workers"), section(installing, "Stop the cluster"), section(installing, "Start the cluster"),
+	}),
 	"one machine loses its journals": {
 		checkout, section(readme, "Install"), happens(archived), section(backup, "Practise on one machine"),
 	},
@@ -180,7 +204,7 @@ func TestManual_EveryExampleIsRun(t *testing.T) {
 			run[[2]string{s.page, s.heading}] = true
 		}
 	}
-	for _, page := range []string{readme, installing, backup, byHand, partners, sandbox, console} {
+	for _, page := range []string{readme, installing, backup, byHand, partners, sandbox, console, waiting, imports, customers} {
 		for _, e := range examples(t, page) {
 			if !run[[2]string{page, e.heading}] {
 				t.Errorf("%s, %q: no story runs %s", page, e.heading, e.command)
