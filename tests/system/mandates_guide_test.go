@@ -28,14 +28,14 @@ func TestTheExamplesOfTheGuideToMandatesRun(t *testing.T) {
 		t.Fatalf("only %d examples were found", len(examples))
 	}
 	quarter := time.Now().Truncate(15 * time.Minute) // in every zone, midnight begins one
-	var mandate, code, payment string
+	var mandate, code string
 	for _, example := range examples[1:] {
 		cmd := exec.Command("sh", "-ec", examples[0][1]+example[1])
-		cmd.Dir, cmd.Env = r.Dev.DataDir, append(os.Environ(), "MANDATE="+mandate, "CODE="+code, "PAYMENT="+payment, "no_proxy=*")
+		cmd.Dir, cmd.Env = r.Dev.DataDir, append(os.Environ(), "MANDATE="+mandate, "CODE="+code, "no_proxy=*")
 		out, err := cmd.CombinedOutput()
 		var answer struct {
-			MandateID, PaymentID string
-			Links                struct{ ScaRedirect struct{ Href string } } `json:"_links"`
+			MandateID string
+			Links     struct{ ScaRedirect struct{ Href string } } `json:"_links"`
 		}
 		if err != nil || json.Unmarshal(out, &answer) != nil || !looksLike(out, json.RawMessage(example[2])) {
 			if time.Since(quarter) >= 15*time.Minute {
@@ -46,8 +46,6 @@ func TestTheExamplesOfTheGuideToMandatesRun(t *testing.T) {
 		if mandate == "" {
 			mandate = answer.MandateID
 			code = r.consentByMessage(answer.Links.ScaRedirect.Href)
-		} else if payment == "" {
-			payment = answer.PaymentID
 		}
 	}
 	want := []string{"mandate.authorised AUTH " + mandate, "mandate.revoked CANC " + mandate}
