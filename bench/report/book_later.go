@@ -95,7 +95,10 @@ func (p *Phase) salesPicture() *picture {
 			return figureHeight
 		},
 		draw: func(c draw.Canvas, narrow bool) {
-			const nameRoom, valueRoom = 110, 50
+			const (
+				nameRoom  = 110
+				valueRoom = 65
+			)
 			width := (c.Size().X - nameRoom) / vg.Length(len(figures))
 			next := vg.Point{X: width}
 			if narrow {
