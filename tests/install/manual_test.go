@@ -87,7 +87,8 @@ var stories = map[string][]step{
 		checkout, section(waiting, "Make a line to practise on"),
 		happens(`until netbank status | grep -q 'active: 4[5-9][0-9] waiting'; do sleep 0.5; done`), // the crowd has come
 		section(waiting, "Find out why customers wait"), section(waiting, "What the customer sees"), section(waiting, "JSON for apps"),
-		section(waiting, "Publish a notice"), section(waiting, "The longest wait"), section(waiting, "Who goes first"), section(waiting, "Identity provider"),
+		section(waiting, "Publish a notice"), section(waiting, "The longest wait", "--yes", "--yes && "+turnedAway),
+		section(waiting, "Who goes first"), section(waiting, "Identity provider"),
 	},
 	"nightly files": {
 		checkout, section(readme, "Install"), section(imports, "Import partners and customers"), section(imports, "Partners"),
@@ -155,6 +156,9 @@ var stories = map[string][]step{
 		section(backup, "8. Open the bank again", "ssh 10.0.0.11 sudo systemctl start haproxy", "sh bank/deploy.sh haproxy"),
 	}),
 }
+
+// turnedAway waits until a new customer gets no place. Pages learn of a longest wait only with the leader's next forecast.
+const turnedAway = `until netbank-lab pay data/line --link >link.txt & sleep 1; place | grep -q line-too-long; do :; done`
 
 // deployed is what docs/partners.md shows of deploy.sh, which a bank on one machine does not have.
 const deployed = "10.0.0.1: netbank-coordinator.service needs a restart for: partners-ca.pem\n…\n10.0.0.3: the node is ready"
