@@ -105,12 +105,13 @@ func (p *Phase) salesPicture() *picture {
 				width = c.Size().X - nameRoom
 				next = vg.Point{Y: -figureHeight}
 			}
+			colors := hues()
 			corner := vg.Point{X: c.Min.X + nameRoom, Y: c.Max.Y - rowHeight/2}
 			for i, f := range figures {
 				c.FillText(words(mutedColor(), false), corner, f.title)
 				for row, s := range sales {
 					y := corner.Y - vg.Length(rowHeight*(row+1))
-					h := hues()[row%len(hues())]
+					h := colors[row%len(colors)]
 					if narrow || i == 0 {
 						c.FillText(words(h.words, true), vg.Point{X: c.Min.X, Y: y}, s.Name)
 					}
