@@ -88,12 +88,10 @@ func (b *bench) compareBanks(c laterCase, proxied *laterArm) {
 }
 
 func (a *laterArm) sale(name string) report.Sale {
-	var stays []time.Duration
-	for _, w := range a.outcomes[sellerGroup].Waits {
-		stays = append(stays, w.Stayed)
-	}
 	paid, _ := paidOf(sellerGroup)(a)
-	return report.Sale{Name: name, PaidPercent: paid, StayMedianSeconds: waitAt(stays, .5), StayP95Seconds: waitAt(stays, .95)}
+	median, _ := a.stayAt(.5)
+	p95, _ := a.stay()
+	return report.Sale{Name: name, PaidPercent: paid, StayMedianSeconds: median, StayP95Seconds: p95}
 }
 
 func (b *bench) judgeOutage(c laterCase) {
@@ -130,9 +128,12 @@ func spread[T people.Wait | people.Confirmation](all []T, quantile float64, of f
 	return waitAt(times, quantile), fmt.Sprintf("the median of %d was %.1f s, and the longest %.1f s", len(all), waitAt(times, .5), waitAt(times, 1))
 }
 
-// stay includes the customers who left the line.
-func (a *laterArm) stay() (float64, string) {
-	return spread(a.outcomes[sellerGroup].Waits, .95, func(w people.Wait) time.Duration { return w.Stayed })
+// stay is the p95 of the time at the bank.
+func (a *laterArm) stay() (float64, string) { return a.stayAt(.95) }
+
+// stayAt includes the customers who left the line.
+func (a *laterArm) stayAt(quantile float64) (float64, string) {
+	return spread(a.outcomes[sellerGroup].Waits, quantile, func(w people.Wait) time.Duration { return w.Stayed })
 }
 
 // actedAgain leaves out those who stopped watching a payment in doubt: the bank ends it without them.
