@@ -30,7 +30,7 @@ func dayServers(debits int) int { return (debits + pagesRateMin + serverRate - 1
 
 // pageStatuses has the audit's word for each certain answer of a page.
 var pageStatuses = map[flow.Told]string{
-	flow.ToldSettled: settled, flow.ToldAccepted: "ACCP", flow.ToldRejected: rejected, flow.ToldRefused: audit.Refused,
+	flow.ToldSettled: settled, flow.ToldAccepted: accepted, flow.ToldRejected: rejected, flow.ToldRefused: audit.Refused,
 }
 
 // stateCapacity tells the bank its core's capacity. The pages' share is less than the debits leave, so that the sale refuses no debit.
@@ -110,6 +110,9 @@ func (t *trial) payOnPages(partner []*flow.Partner, bookWithin time.Duration) pa
 
 // askForUnpaid requests the status of the payments with a bookBy that have not settled. The audit demands that the shop can learn of them.
 func (t *trial) askForUnpaid(ctx context.Context, auditor *audit.Bank, shop *flow.Partner) error {
+	if len(t.withBookBy) == 0 {
+		return nil
+	}
 	paid := make(map[string]bool)
 	if err := auditor.SettledPayments(ctx, func(payment string, _ time.Time, _ bool) { paid[payment] = true }); err != nil {
 		return err
