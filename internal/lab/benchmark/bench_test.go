@@ -128,11 +128,11 @@ func TestFairLineMeasuresEachSaleAtItsOwnBank(t *testing.T) {
 	}
 }
 
-// Eight banks run at once and are audited. Whether a target is met is not looked at.
+// Seven banks run at once and are audited. Whether a target is met is not looked at.
 func TestBookLaterAcceptsOnlyThePaymentsWithBookBy(t *testing.T) {
 	onlyInLongRuns(t)
-	r := measured(t, "book-later", "--short", "--peers", "haproxy")
-	if len(r.Headlines) != 14 || len(r.Audits) != 8 {
+	r := measured(t, "book-later", "--short")
+	if len(r.Headlines) != 13 || len(r.Audits) != 7 {
 		t.Errorf("headlines %+v, audits %+v", r.Headlines, r.Audits)
 	}
 	for _, a := range r.Audits {
@@ -142,10 +142,26 @@ func TestBookLaterAcceptsOnlyThePaymentsWithBookBy(t *testing.T) {
 			t.Errorf("%s: audit %+v, drawn %+v", a.Of, a.Report, p.BookLater)
 		}
 	}
-	for _, name := range []string{"idle", "sale-without", "sale-haproxy"} {
+	for _, name := range []string{"idle", "sale-without"} {
 		if got, want := r.Phase(name).Offered, r.Phase("sale-with-bookBy").Offered; got != want {
 			t.Errorf("%s has %d customers, want the sale's %d", name, got, want)
 		}
+	}
+}
+
+func TestBookLaterSendsTheSameSaleToABankBehindHAProxy(t *testing.T) {
+	onlyInLongRuns(t)
+	r := measured(t, "book-later", "--short", "--peers", "haproxy")
+	if len(r.Headlines) != 14 || len(r.Audits) != 8 {
+		t.Fatalf("headlines %+v, audits %+v", r.Headlines, r.Audits)
+	}
+	proxied := r.Audits[7]
+	if proxied.Of != "sale-haproxy" || len(proxied.Report.Accepted) > 0 || proxied.Report.Settled == 0 {
+		t.Errorf("%s: audit %+v", proxied.Of, proxied.Report)
+	}
+	p := r.Phase("sale-haproxy")
+	if want := r.Phase("sale-with-bookBy").Offered; p.Offered != want || p.BookLater != nil {
+		t.Errorf("%d customers, want the sale's %d; drawn %+v", p.Offered, want, p.BookLater)
 	}
 }
 
