@@ -14,6 +14,7 @@ import (
 type fakeRaft struct {
 	mu      sync.Mutex
 	entries []fakeRaftEntry
+	grown   chan struct{} // closed and replaced at each new entry
 	term    uint64
 	leader  int // index of the member that the others follow; -1: none
 	// barrier is the term of the last barrier. A barrier is an entry itself, so no entry of an earlier term can follow
@@ -25,6 +26,20 @@ type fakeRaftEntry struct {
 	term  uint64
 	bytes []byte
 	at    time.Time // when it was appended
+}
+
+// add appends an entry, and wakes the followers. The caller holds mu.
+func (g *fakeRaft) add(term uint64, entry []byte) {
+	g.entries = append(g.entries, fakeRaftEntry{term, entry, time.Now()})
+	close(g.grown)
+	g.grown = make(chan struct{})
+}
+
+// end returns the number of entries, and a channel that is closed when there are more.
+func (g *fakeRaft) end() (entries int, grown <-chan struct{}) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.entries), g.grown
 }
 
 // member is one node's Log, backed by a group.
@@ -125,7 +140,7 @@ func (m *member) append(f *fakeFuture) (out replica.Outcome, appended bool) {
 		g.mu.Unlock()
 		return out, false
 	}
-	g.entries = append(g.entries, fakeRaftEntry{f.term, f.entry, time.Now()})
+	g.add(f.term, f.entry)
 	at := len(g.entries)
 	g.mu.Unlock()
 	return m.catchUp(at), true
@@ -167,9 +182,7 @@ func (m *member) install() {
 	told := m.told
 	m.told = nil
 	m.mu.Unlock()
-	m.group.mu.Lock()
-	at := len(m.group.entries)
-	m.group.mu.Unlock()
+	at, _ := m.group.end()
 	m.apply(at)
 	m.mu.Lock()
 	m.told = told
@@ -177,7 +190,8 @@ func (m *member) install() {
 	m.whole()
 }
 
-// follow applies the entries that others have committed, after a delay.
+// follow applies the entries that others have committed, after a delay. It does not poll, because that would take most of
+// the processor time of a test with long quiet times.
 func (m *member) follow() {
 	for {
 		select {
@@ -186,10 +200,13 @@ func (m *member) follow() {
 			return
 		}
 		m.thawed()
-		m.group.mu.Lock()
-		at := len(m.group.entries)
-		m.group.mu.Unlock()
+		at, grown := m.group.end()
 		m.apply(at)
+		select {
+		case <-grown:
+		case <-m.quit:
+			return
+		}
 	}
 }
 
@@ -337,7 +354,7 @@ func (m *member) depose(f fate) {
 				if n := len(g.entries); g.barrier > h.term || n > 0 && g.entries[n-1].term > h.term {
 					break
 				}
-				g.entries = append(g.entries, fakeRaftEntry{h.term, h.entry, time.Now()})
+				g.add(h.term, h.entry)
 			}
 		}
 		g.leader = -1

@@ -234,7 +234,7 @@ func (r *testCluster) addWorkers() {
 }
 
 func newTestCluster(t testing.TB, options ...func(*testNode)) *testCluster {
-	r := &testCluster{testNode: newTestNode(t), nodes: make([]*Node, 3), group: &fakeRaft{leader: -1}, links: make(map[*testLink][2]int), sentBy: make(map[journal.PaymentID]int)}
+	r := &testCluster{testNode: newTestNode(t), nodes: make([]*Node, 3), group: &fakeRaft{leader: -1, grown: make(chan struct{})}, links: make(map[*testLink][2]int), sentBy: make(map[journal.PaymentID]int)}
 	r.arrivesBy, r.reversedAt = make(map[journal.PaymentID]time.Time), make(map[journal.PaymentID]time.Time)
 	for _, o := range options {
 		o(r.testNode)
@@ -266,7 +266,7 @@ func newTestCluster(t testing.TB, options ...func(*testNode)) *testCluster {
 			t.Fatal(err)
 		}
 		r.group.mu.Lock()
-		r.group.entries = append(r.group.entries, fakeRaftEntry{0, raw, time.Now()})
+		r.group.add(0, raw)
 		at := len(r.group.entries)
 		leader := r.group.leader
 		r.group.mu.Unlock()

@@ -368,9 +368,6 @@ func (h *clusterHistory) settle() {
 	r.elect(0)
 	r.core.set(func() { r.core.gone, r.core.corrected = false, true })
 	h.asks.Wait()
-	for _, m := range r.members {
-		m.lag.Store(int64(50 * time.Millisecond)) // fewer checks of the log: they take most of a long quiet time
-	}
 	time.Sleep(90 * time.Second)
 }
 
