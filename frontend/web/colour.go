@@ -91,7 +91,7 @@ func (c Colour) paint(style, icon []byte) (paintedStyle, paintedIcon []byte) {
 	split := bytes.Index(style, []byte("@media (prefers-color-scheme: dark)"))
 	light, shade := c.paintScheme(style[:split], black, white)
 	dark, _ := c.paintScheme(style[split:], white, black)
-	stripe := fmt.Appendf(nil, ".bar { border-top: 4px solid %s; }\n", c.rgb)
+	stripe := fmt.Appendf(nil, ".bar{border-top: 4px solid %s}", c.rgb)
 	return slices.Concat(light, dark, stripe), iconGround.ReplaceAll(icon, fmt.Appendf(nil, `fill="%s"`, shade))
 }
 

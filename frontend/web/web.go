@@ -12,6 +12,7 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/a-h/templ"
 	"golang.org/x/text/language"
@@ -107,6 +108,16 @@ var styleComment = regexp.MustCompile(`(?s)/\*.*?\*/`)
 // stylePadding finds the white space and the last semicolons that only people need. Its groups are what stays.
 var stylePadding = regexp.MustCompile(`;?\s*(\})\s*|\s*([{;,>])\s*`)
 
+// compactStyle returns the style sheet without comments and padding. It is kept, because it takes most of the time of making a Site.
+var compactStyle = sync.OnceValues(func() ([]byte, error) {
+	style, err := files.ReadFile("static/style.css")
+	if err != nil {
+		return nil, fmt.Errorf("web: %w", err)
+	}
+	style = styleComment.ReplaceAll(style, nil)
+	return stylePadding.ReplaceAll(style, []byte("$1$2")), nil
+})
+
 func (s *Site) loadAssets(brand *Brand) error {
 	entries, err := files.ReadDir("static")
 	if err != nil {
@@ -118,8 +129,11 @@ func (s *Site) loadAssets(brand *Brand) error {
 			return fmt.Errorf("web: %w", err)
 		}
 	}
-	bodies["style.css"], bodies["icon.svg"] = brand.Colour.paint(styleComment.ReplaceAll(bodies["style.css"], nil), bodies["icon.svg"])
-	bodies["style.css"] = stylePadding.ReplaceAll(bodies["style.css"], []byte("$1$2"))
+	style, err := compactStyle()
+	if err != nil {
+		return err
+	}
+	bodies["style.css"], bodies["icon.svg"] = brand.Colour.paint(style, bodies["icon.svg"])
 	if brand.Logo.name != "" {
 		bodies[brand.Logo.name] = brand.Logo.body
 	}
