@@ -21,6 +21,7 @@ SEQUENTIAL = bench/external bench/report bench/scenario cluster/gate cluster/jou
 	core-adapter/yamlfile frontend/reconcile frontend/record frontend/report internal/cli internal/commands \
 	internal/lab/benchmark internal/lab/simulate internal/setup internal/sizing internal/waiting/pacing tests/repository
 CONCURRENT = $(filter-out $(addprefix netbank/,$(SEQUENTIAL)),$(call tested,-tags external))
+LONG_RACE_TESTS = $(shell grep ^Test .ci/long-race-tests | paste -sd '|')
 
 # The seed of all random choices in tests. `make test-long` draws a new one.
 TEST_SEED ?= 1
@@ -28,7 +29,7 @@ export RAPID_SEED ?= $(TEST_SEED)
 export NETBANK_SEED ?= $(TEST_SEED)
 # After `. bank/operator/env`, the tests' commands would reach that bank, with its credentials.
 unexport NETBANK_OPERATOR NETBANK_OPERATOR_TOKEN_FILE NETBANK_OPERATOR_CA NETBANK_OPERATOR_CERT NETBANK_OPERATOR_KEY
-# With -short, the simulator and the benchmarks run a sample, and `browser` leaves out Keycloak.
+# With -short, the simulator and the benchmarks run a sample, `browser` leaves out Keycloak, and `race` its longest tests.
 SWEEP ?= -short
 BASE ?= HEAD~1
 # Only the race detector needs cgo. All else is compiled without it, so that less is compiled twice.
@@ -110,7 +111,7 @@ test-extra: go-version
 	$(call stage,generated purego)
 	$(call stage,installation)
 
-test-long: ## test-all with upgrades from all releases, every benchmark, JMeter, wrk, vegeta and Keycloak, every seed and scenario of the simulator, four times as many random histories, and a new seed
+test-long: ## test-all with upgrades from all releases, the longest tests under the race detector, every benchmark, JMeter, wrk, vegeta and Keycloak, every seed and scenario of the simulator, four times as many random histories, and a new seed
 	@seed=$$((RANDOM + 1)); echo "TEST_SEED=$$seed"; \
 	$(MAKE) --no-print-directory test-all UPGRADE_FROM='$(RELEASES)' SWEEP= RAPID_CHECKS=400 RAPID_SEED=$$seed NETBANK_SEED=$$seed
 
@@ -165,7 +166,8 @@ smoke: build
 
 # One thread for each package, because the detector can crash when two threads fire virtual timers at once (golang/go#78156).
 race: ## run the tests in process, and those with outside programs, under the race detector
-	@CGO_ENABLED=1 $(GOTEST) $(RACE) -cpu 1 -p $$(($$(nproc) + 1)) -parallel 4 $(CONCURRENT)
+	@CGO_ENABLED=1 $(GOTEST) $(RACE) -cpu 1 -p $$(($$(nproc) + 1)) -parallel 4 $(if $(SWEEP),-skip '^($(LONG_RACE_TESTS))$$') $(CONCURRENT)
+	@[ -z '$(SWEEP)' ] || echo "Left out, and run by 'make test-long': the tests in .ci/long-race-tests under the race detector."
 
 race-build:
 	@CGO_ENABLED=1 $(IDLE) $(call compile,$(RACE) $(CONCURRENT))
