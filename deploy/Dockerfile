@@ -1,7 +1,7 @@
 # The programs are built without cgo and need no other files. The images have no shell.
 #
-#   docker build -f deploy/Dockerfile -t netbank:0.7.0 .
-#   docker build -f deploy/Dockerfile -t netbank-lab:0.7.0 --target lab .
+#   docker build -f deploy/Dockerfile -t netbank:0.8.0 .
+#   docker build -f deploy/Dockerfile -t netbank-lab:0.8.0 --target lab .
 FROM golang:1.27-bookworm AS build
 WORKDIR /src
 COPY . .

@@ -79,7 +79,7 @@ func writeData(t *testing.T, dir string) *node {
 	check(t, os.Mkdir(filepath.Join(dir, archiveDir), 0o700))
 	messages := startGateway(t)
 	flags := []string{
-		"--data-dir", filepath.Join(dir, dataDir), "--core-addr", core, "--core-refunds", "--hold-payments", "--fair-line",
+		"--data-dir", filepath.Join(dir, dataDir), "--core-addr", core, "--core-refunds", "--hold-payments", "--fair-line", "--book-later", "4h",
 		"--archive", filepath.Join(dir, archiveDir), "--message-gateway", messages.URL, "--risk-url", startRiskEngine(t),
 	}
 	flags = append(flags, providerFlags(t)...)
@@ -127,17 +127,22 @@ func writeData(t *testing.T, dir string) *node {
 	r.core("/faults", `{"dropRequests": 1}`)
 	r.pay("in-doubt", "in-doubt")
 	r.debit(first, "7.00", "in-doubt")
+	r.publishNotice("Before the backup.")
+	r.act("policy", "set", "--seats", "1")
+	r.pay("settles", "authorised")
+	r.accept("declined")
 	check(t, r.operate("backup", "--out", filepath.Join(dir, backupFile)))
 	writeIndex("backup")
 
 	r.core("/faults", `{}`)
-	check(t, r.operate("policy", "set", "--weight", "1=3", "--reason", "a campaign", "--yes"))
+	check(t, r.operate("policy", "set", "--seats", "40", "--weight", "1=3", "--reason", "a campaign", "--yes"))
 	r.addPasskey("My laptop")
 	r.lowerDailyLimit("4000")
 	r.debit(first, "8.00", "settled")
 	second, _ := r.useMandates(paid)
 	check(t, r.operate("mandates", "revoke", first, "--reason", "the customer called", "--yes"))
 	r.planSale("after", "--for", "1h", "--at", time.Now().Add(48*time.Hour).Format(time.RFC3339))
+	r.publishNotice("After the backup.")
 	r.administer(200)
 	r.protect(200)
 	r.moveToProvider(204)
@@ -151,6 +156,7 @@ func writeData(t *testing.T, dir string) *node {
 	r.debit(second, "9.00", "in-doubt")
 	r.refund(debit, "3.00", "in-doubt")
 	r.pay("authorised", "authorised")
+	r.accept("reversed")
 	r.index.LastCursor = r.newestCursor()
 	r.awaitArchived(t, dir, r.index.LastCursor)
 	r.kill()

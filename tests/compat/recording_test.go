@@ -141,14 +141,18 @@ func (r *recording) lowerDailyLimit(amount string) {
 	r.submit(r.open("/security"), "/security/limit", map[string]string{"amount": amount})
 }
 
-// create creates a payment whose fields differ from those of all others.
-func (r *recording) create(expiresIn time.Duration) flow.Created {
+// order returns an order whose fields differ from those of all others.
+func (r *recording) order(expiresIn time.Duration) *flow.Order {
 	r.orders++
-	created, err := r.partner.Create(&flow.Order{
+	return &flow.Order{
 		EndToEndID: fmt.Sprintf("order-%d", r.orders), Amount: fmt.Sprintf("%d.%02d", 10*r.orders, r.orders), Currency: "CNY",
 		CreditorAccount: fmt.Sprintf("62284800000000%05d", r.orders), CreditorName: fmt.Sprintf("商店 %d", r.orders),
 		Remittance: fmt.Sprintf("Invoice %d", r.orders), ExpiresAt: time.Now().Add(expiresIn),
-	}, uuid.NewString())
+	}
+}
+
+func (r *recording) create(expiresIn time.Duration) flow.Created {
+	created, err := r.partner.Create(r.order(expiresIn), uuid.NewString())
 	check(r.t, err)
 	return created
 }
@@ -245,7 +249,8 @@ func (r *recording) request(x express, state string) (id string) {
 // planSale stores a plan and activates it with the flags, and announces two campaigns, of which it cancels one.
 func (r *recording) planSale(name string, activation ...string) {
 	r.send(http.MethodPost, r.operatorURL+"/api/v1/plans", fmt.Sprintf(
-		`{"plan": {"name": %q, "description": "大促", "weights": {"1": %d}, "redirectShare": 0.4, "lineWaitMaxSeconds": 300}, "reason": "agreed"}`,
+		`{"plan": {"name": %q, "description": "大促", "weights": {"1": %d}, "redirectShare": 0.4, "lineWaitMaxSeconds": 300, `+
+			`"noticeEn": "A sale.", "noticeZh": "大促。"}, "reason": "agreed"}`,
 		name, len(name)))
 	check(r.t, r.operate(append([]string{"plan", "activate", name, "--reason", "a sale", "--yes"}, activation...)...))
 	check(r.t, r.operate("policy", "set", "--core-capacity", fmt.Sprint(1000+r.orders), "--reason", "load test", "--yes"))
@@ -363,7 +368,7 @@ func (r *recording) addOperator(name, role string) *node {
 func (r *recording) awaitApproval() {
 	person := r.addOperator("ann", "operator")
 	approver := r.addOperator("bob", "operator")
-	r.act("policy", "set", "--seats", "40")
+	r.act("policy", "set", "--seats", "1")
 	r.act("approvals", "on", "--new-records")
 	approved := customerLine(200, 998)
 	check(r.t, approver.operate("approvals", "approve", r.requestImport(person, approved), "--reason", "checked", "--yes"))
