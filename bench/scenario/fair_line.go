@@ -54,7 +54,7 @@ type fairSale struct {
 }
 
 func (b *bench) fairLine(ctx context.Context) (err error) {
-	b.result.Asked = "One partner's sale brings four times as many customers as the core can serve. Who gets the line's turns, and what does sharing them cost?"
+	b.result.Asked = "One partner's sale brings four times as many customers as the core can serve. Who gets the line's turns, and does the core stay full?"
 	b.CoreSpeed = fairCoreSpeed
 	if b.top, err = b.modelPeak(); err != nil {
 		return err
@@ -63,9 +63,9 @@ func (b *bench) fairLine(ctx context.Context) (err error) {
 	if need := int((saleLoad+3)*b.top.DebitsPerSecond*b.Seconds) + 1000; b.Customers < need {
 		return fmt.Errorf("%d customers are too few for sales of %v; use --customers %d", b.Customers, b.measure(), need)
 	}
-	b.Plan(23 * b.measure() / 5)
+	b.Plan(18 * b.measure() / 5)
 	defer b.lower()
-	for _, measure := range []func(context.Context) error{b.compareLines, b.saleWithCampaign, b.salesWithWeights, b.saleInAdvance} {
+	for _, measure := range []func(context.Context) error{b.steadySale, b.saleWithCampaign, b.salesWithWeights, b.saleInAdvance} {
 		if err := measure(ctx); err != nil {
 			return err
 		}
@@ -82,11 +82,11 @@ func (b *bench) fairLine(ctx context.Context) (err error) {
 }
 
 // openSale starts the bank of a sale.
-func (b *bench) openSale(ctx context.Context, name string, fifths int, singleLine bool) (*fairSale, error) {
+func (b *bench) openSale(ctx context.Context, name string, fifths int) (*fairSale, error) {
 	b.Do(name + ": starting a bank")
-	b.jobs = 0 // both kinds of line get the same arrivals
+	b.jobs = 0 // a sale's arrivals do not depend on the sales before it
 	err := b.raise(ctx, Bank{
-		PasswordHash: "cheap", CoreCapacity: max(int(math.Round(b.top.DebitsPerSecond)), 1), SingleLine: singleLine,
+		PasswordHash: "cheap", CoreCapacity: max(int(math.Round(b.top.DebitsPerSecond)), 1),
 		Tiers: true, OtherPartner: true, IdlePartners: idlePartners,
 	})
 	if err != nil {
@@ -165,51 +165,40 @@ func (s *fairSale) rememberDevices(ctx context.Context) ([]people.KnownDevice, e
 	return o.Devices, nil
 }
 
-// compareLines gives the same customers to a single line and to a fair one.
-func (b *bench) compareLines(ctx context.Context) error {
-	single, err := b.steadySale(ctx, "single", true)
+// steadySale measures a small partner and a better tier beside a sale.
+func (b *bench) steadySale(ctx context.Context) error {
+	s, err := b.openSale(ctx, "fair", 5)
 	if err != nil {
 		return err
-	}
-	fair, err := b.steadySale(ctx, "fair", false)
-	if err != nil {
-		return err
-	}
-	for i, h := range fair {
-		h.Against = "the single line"
-		h.Baseline = single[i].Value
-		h.Text += " In the single line: " + single[i].Text
-		b.tell(h)
-	}
-	return nil
-}
-
-// steadySale returns the figures of a sale beside a small partner and a better tier.
-func (b *bench) steadySale(ctx context.Context, name string, singleLine bool) ([]report.Headline, error) {
-	s, err := b.openSale(ctx, name, 5, singleLine)
-	if err != nil {
-		return nil, err
 	}
 	s.addSeller(saleLoad)
 	s.addSmallPartner()
 	tier := s.add("better-tier", "the seller's customers with the better tier, on known devices", smallLoad, 1, s.fifths-1)
 	tier.Habits.Spins = true // they type the next code, because in a short run they have used the present one
 	if tier.Devices, err = s.rememberDevices(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	groups, err := s.run(ctx)
 	if err != nil {
-		return nil, err
+		return err
+	}
+	costs, err := s.costs(ctx, groups)
+	if err != nil {
+		return err
 	}
 	small := countLine(groups[1], 0)
-	better := countLine(groups[2], 0)
-	costs, err := s.costs(ctx, groups)
-	return append([]report.Headline{small.paidShare("small partner"), small.medianWait("small partner"), better.medianWait("better tier")}, costs...), err
+	b.tell(small.paidShare("small partner"))
+	b.tell(small.medianWait("small partner"))
+	b.tell(countLine(groups[2], 0).medianWait("better tier"))
+	for _, h := range costs {
+		b.tell(h)
+	}
+	return nil
 }
 
 // saleWithCampaign measures the small partner while the seller has a grant, and what copies of one device cookie gain.
 func (b *bench) saleWithCampaign(ctx context.Context) error {
-	s, err := b.openSale(ctx, "campaign", 5, false)
+	s, err := b.openSale(ctx, "campaign", 5)
 	if err != nil {
 		return err
 	}
@@ -273,7 +262,7 @@ func (s *fairSale) announce(ctx context.Context) error {
 
 // salesWithWeights measures two equal sales of partners with different weights.
 func (b *bench) salesWithWeights(ctx context.Context) error {
-	s, err := b.openSale(ctx, "weights", 3, false)
+	s, err := b.openSale(ctx, "weights", 3)
 	if err != nil {
 		return err
 	}
@@ -287,7 +276,7 @@ func (b *bench) salesWithWeights(ctx context.Context) error {
 
 // saleInAdvance measures a partner that is quiet while the line forms, and then sends customers whose payments are older than every place.
 func (b *bench) saleInAdvance(ctx context.Context) error {
-	s, err := b.openSale(ctx, "advance", 3, false)
+	s, err := b.openSale(ctx, "advance", 3)
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,6 @@ type Bank struct {
 	CoreSeats    int    // 0: they follow from CoreCapacity
 	CoreFixed    bool
 	Line         bool // new customers wait in a line if more come than can be served
-	SingleLine   bool // the bank runs without --fair-line
 	NoCache      bool // the nodes have no session cache
 	// RecommendedWebhooks is as in Options.
 	RecommendedWebhooks bool

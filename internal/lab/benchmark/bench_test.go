@@ -108,17 +108,15 @@ func TestFailoverAndRollingMeasureARealCluster(t *testing.T) {
 	f(6, "rolling", "--seconds", "7") // restarts must end before the load does, also on a machine that is much too busy
 }
 
-// Five banks are audited, and both kinds of line get the same customers. How long anybody waits is not looked at.
+// Four banks are audited. How long anybody waits is not looked at.
 func TestFairLineMeasuresEachSaleAtItsOwnBank(t *testing.T) {
 	r := measured(t, "fair-line", "--short")
 	for _, group := range []string{"sale", "small-partner", "better-tier"} {
-		fair := r.Phase("fair-" + group)
-		single := r.Phase("single-" + group)
-		if fair == nil || single == nil || fair.Offered == 0 || fair.Offered != single.Offered {
-			t.Errorf("%s: %+v beside %+v", group, fair, single)
+		if p := r.Phase("fair-" + group); p == nil || p.Offered == 0 {
+			t.Errorf("%s: %+v", group, p)
 		}
 	}
-	if len(r.Headlines) != 11 || len(r.Audits) != 5 {
+	if len(r.Headlines) != 11 || len(r.Audits) != 4 {
 		t.Errorf("headlines %+v, audits %+v", r.Headlines, r.Audits)
 	}
 	for _, a := range r.Audits {

@@ -2,7 +2,6 @@ package benchmark
 
 import (
 	"reflect"
-	"slices"
 	"testing"
 	"time"
 
@@ -40,18 +39,4 @@ func TestClusterGetsEverySettingOfItsBank(t *testing.T) {
 		AdmissionOff: true, Balancer: "haproxy", WorkersFirst: true, WorkerSignIns: 1.5, Tiers: true, ScaleAuto: "min=1,max=8", CampaignLead: time.Minute,
 		NoCache: true, CustomerTLS: true, RecommendedWebhooks: true, Passkeys: true, Messages: true,
 	})
-}
-
-func TestBankHasAFairLineUnlessAScenarioAsksForTheSingleOne(t *testing.T) {
-	r := new(rig)
-	defer r.lower()
-	for _, single := range []bool{false, true} {
-		d, err := r.bank(t.TempDir(), scenario.Bank{SingleLine: single})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if slices.Contains(d.BankArgs(), "--fair-line") == single {
-			t.Errorf("single line %v: %q", single, d.BankArgs())
-		}
-	}
 }

@@ -199,7 +199,7 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 		PasswordHash: b.PasswordHash, Admission: "on", Nodes: max(b.Nodes, 1), Workers: b.Workers, NoPhone: true, CoreNoSync: !b.CoreSync,
 		Balancer: cmp.Or(b.Balancer, "own"), WorkersFirst: b.WorkersFirst, WorkerSignIns: b.WorkerSignIns, TOTPMax: lab.TOTPMaxForLoads, Tiers: b.Tiers,
 		ScaleAuto: b.ScaleAuto, CampaignLead: b.CampaignLead, NoCache: b.NoCache, RecommendedWebhooks: b.RecommendedWebhooks,
-		Core: "simulated", CoreSeatsAuto: b.CoreSeats == 0, CustomerTLS: b.CustomerTLS, FairLine: !b.SingleLine,
+		Core: "simulated", CustomerTLS: b.CustomerTLS,
 		Hospital: b.OtherPartner, IdlePartners: b.IdlePartners, SignIn: lab.SignInPassword, BookLater: b.BookLater,
 	}
 	if lab.MeasuresInitSettings() {
