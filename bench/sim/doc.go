@@ -1,6 +1,6 @@
-// Package sim runs the gate in virtual time. It uses the real code of cluster/gate, or another limiter in its place, in
-// front of a model of a core, with customers who think, lose patience and try again. An hour of a bank's day takes
-// seconds, and the same seed gives the same run, event for event.
+// Package sim runs the gate in virtual time. It uses the real code of cluster/gate in front of a model of a core, with
+// customers who think, lose patience and try again. An hour of a bank's day takes seconds, and the same seed gives the
+// same run, event for event.
 //
 //	customers ──> node ──delay──> Admission ──delay──> node ──> core (congestion.Station)
 //	   ▲  think, try again            ▲                           │
