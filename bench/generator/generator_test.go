@@ -109,7 +109,9 @@ func TestServe_ARemoteLoadStopsWhenItsInputEnds(t *testing.T) {
 		Files: map[string]string{"cert": text("CERTIFICATE", server.Certificate().Raw), "key": text("PRIVATE KEY", key)},
 	}
 	j := job()
-	j.Kind, j.Measure = people.Create, time.Minute
+	j.Kind = people.Debit
+	j.Mandates = []string{"mandate"}
+	j.Measure = time.Minute
 	f := func(end, want error) {
 		t.Helper()
 		var in, out bytes.Buffer

@@ -27,7 +27,7 @@
 //
 // The generator also measures itself: how late its pacer and its timers were (Result.Lag), and how many requests or
 // flows it dropped because it had no room for them (Result.Dropped). If the share of dropped ones exceeds DroppedMax,
-// the run is void (Result.Void). Ceiling measures the highest rate that the generator can offer.
+// the run is void (Result.Void).
 //
 // Several processes can act as one generator. Each draws the same Schedule and takes its Share, and their Results are
 // sent as JSON and merged. Together they offer exactly the requests that one process would. Bursts are part of the

@@ -448,31 +448,3 @@ func TestSlowAnswerDoesNotCountAsIdleTime(t *testing.T) {
 		f(idleMax+time.Second, 2)
 	})
 }
-
-func TestCeilingWorksWithAnyHTTPServer(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	go (&fasthttp.Server{Handler: func(ctx *fasthttp.RequestCtx) { ctx.Response.SetBodyString("ok") }}).Serve(ln)
-	length := 50 * time.Millisecond
-	r, err := Ceiling(t.Context(), ln.Addr().String(), 8, length)
-	for err == nil && r.Completed+r.Failed == 0 && length < 10*time.Second { // the machine may have paused for all of it
-		length *= 2
-		r, err = Ceiling(t.Context(), ln.Addr().String(), 8, length)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	addsUp(t, r)
-	if r.Completed == 0 || r.Failed != 0 || r.PerSecond() <= 0 || r.InSLO != r.Completed {
-		t.Errorf("%d completed, %d failed: %v", r.Completed, r.Failed, r.Reasons)
-	}
-	if _, err := Ceiling(t.Context(), "127.0.0.1:1", 1, time.Second); !errors.Is(err, ErrUnreached) {
-		t.Errorf("nobody listens: %v", err)
-	}
-	if _, err := Ceiling(t.Context(), ln.Addr().String(), 0, time.Second); err == nil {
-		t.Error("zero connections were accepted")
-	}
-}

@@ -49,11 +49,8 @@ type bank struct {
 	given    map[string]bool      // addresses that a page or answer contained
 	times    map[string]int       // by name and payment
 	creates  []string             // complete requests
-	statuses []string
-	signIns  []string // user name and payment
+	signIns  []string             // user name and payment
 	users    map[string]bool
-	first    int // number of the first payment
-	forgets  bool
 	texting  *texting          // nil: customers have authenticators
 	provider http.RoundTripper // of the first customer; nil: there is none
 	frame    string            // is part of every page
@@ -161,12 +158,8 @@ func (b *bank) name(r *http.Request) (string, *scripted) {
 
 // act handles a request without a script.
 func (b *bank) act(r *http.Request, name string, o *scripted, body string, e *event) string {
-	switch name {
-	case "POST create":
+	if name == "POST create" {
 		return b.create(r, body)
-	case "GET status":
-		b.statuses = append(b.statuses, r.URL.Path+" "+r.Header.Get("X-Request-ID"))
-		return loadtest.Reply(200, "", `{"transactionStatus":"RCVD","version":1}`)
 	}
 	if o == nil || r.Host != "bank.example" || !b.given[r.URL.RequestURI()] {
 		b.t.Errorf("%s %s was requested, but no page or answer contained this address", r.Method, r.URL.RequestURI())
@@ -310,11 +303,7 @@ func (b *bank) create(r *http.Request, body string) string {
 	}
 	o := b.orders[key]
 	if o == nil {
-		// A real bank finds a payment again by its key. With forgets, it creates another one instead.
 		n, _ := strconv.Atoi(key[strings.LastIndexByte(key, '-')+1:])
-		if n -= b.first; b.forgets {
-			n = len(b.creates)
-		}
 		o = &scripted{n: n, key: key, id: fmt.Sprintf("0197a9a4-5b7f-7000-8000-%012d", n), s: fmt.Sprintf("m+%d=", n)}
 		b.orders[key], b.orders[o.id] = o, o
 	}

@@ -174,53 +174,6 @@ func (w Browser) Pay(v *Checkout) load.Verdict {
 	return load.Verdict{}
 }
 
-// Begin starts a flow, as far as the waiting line is concerned, by sending a sign-in form without a user name. It
-// reports whether new customers have to wait.
-func (w Browser) Begin(link string) (waits bool) {
-	w.Client.Scratch = w.Maker.Form(w.Client.Scratch[:0], withStep(link, "sign-in"), "")
-	r, err := w.Client.Do(w.Client.Scratch)
-	if err != nil {
-		return false
-	}
-	name, _ := stepOf(string(r.Header("Location")))
-	return name == "wait"
-}
-
-// WaitInPage is Wait for the page that a person sees. It sends the cookie of the waiting room, and keeps a new one.
-func (w Browser) WaitInPage(link string, ticket *string) load.Verdict {
-	w.Client.Scratch = w.Maker.page(w.Client.Scratch[:0], withStep(link, "wait"), &cookies{pass: *ticket})
-	r, err := w.Client.Do(w.Client.Scratch)
-	if err != nil {
-		return failed(load.Reason(err))
-	}
-	if fresh, ok := passOf(r); ok {
-		*ticket = string(fresh)
-	}
-	if waits := r.Status == 200 && len(r.Header("Refresh")) > 0; !waits && string(r.Header("Location")) != link {
-		return failed(fmt.Sprint("neither a place nor the turn: status ", r.Status))
-	}
-	return load.Verdict{}
-}
-
-// Wait requests a payment's place in the line as JSON. The first request creates the place. If it is the customer's
-// turn already, the bank says so, which counts as completed too.
-func (w Browser) Wait(link string) load.Verdict {
-	w.Client.Scratch = w.Maker.Program(w.Client.Scratch[:0], withStep(link, "wait"))
-	r, err := w.Client.Do(w.Client.Scratch)
-	switch {
-	case err != nil:
-		return failed(load.Reason(err))
-	case r.Status != 200:
-		return failed(fmt.Sprint("status ", r.Status))
-	}
-	switch state := string(between(r.Body, `"state":"`, `"`)); state {
-	case "waiting", "turn":
-		return load.Verdict{}
-	default:
-		return failed("state " + state)
-	}
-}
-
 // passOf returns the pass or ticket that an answer sets. Every bank takes it back under the name without a prefix.
 func passOf(r *load.Response) ([]byte, bool) {
 	if pass, ok := r.Cookie("__Secure-" + passCookie); ok {

@@ -62,7 +62,7 @@ func (c *client) call(again bool, build func(b []byte) []byte, read func(r *load
 
 // create creates payment n. If there is no answer, it repeats the request with the same key, and the bank must make
 // sure that only one payment is created.
-func (c *client) create(n int64, s step) (Order, load.Verdict) {
+func (c *client) create(n int64) (Order, load.Verdict) {
 	var expires time.Time
 	if c.job.Lifetime > 0 {
 		expires = c.Start.Add(c.v.Intended + c.job.Lifetime).Truncate(time.Millisecond)
@@ -78,7 +78,7 @@ func (c *client) create(n int64, s step) (Order, load.Verdict) {
 			into.code, into.number, _ = standing(r.Body)
 		}
 	}
-	a, v := c.repeat(s, build, read, func(a answer) (v load.Verdict, open bool) {
+	a, v := c.repeat(toCreate, build, read, func(a answer) (v load.Verdict, open bool) {
 		switch {
 		case a.status == 409: // an earlier try is still being processed
 			v = load.Verdict{Outcome: load.InDoubt, Reason: "status 409"}
@@ -138,61 +138,4 @@ func (c *client) backOff(asked time.Duration) bool {
 	}
 	c.retries.Add(1)
 	return c.v.Think(wait)
-}
-
-// express is a platform's create without a customer. Some are sent again after the answer (Habits.Repeats).
-func (c *client) express() load.Verdict {
-	o, v := c.create(c.v.N, toCreate)
-	if v.Outcome == load.Completed && c.v.Uniform() < c.job.Habits.Repeats {
-		same, again := c.create(c.v.N, toRepeat)
-		switch {
-		case again.Outcome != load.Completed:
-			v = again
-		case same != o:
-			v = failed("a repeat named another payment")
-		}
-	}
-	v.Latency = max(c.v.Now()-c.v.Intended, 1)
-	return v
-}
-
-// poll requests the status of a payment of the stock.
-func (c *client) poll() load.Verdict {
-	i := int(load.Mix(c.job.Seed, uint64(c.v.N)) % uint64(len(c.stock)))
-	id, before := c.stock[i].ID, c.versions[i].Load()
-	build := func(b []byte) []byte { return c.maker.Status(b, id, c.v.N) }
-	read := func(r *load.Response, into *answer) {
-		if r.Status == 200 {
-			into.code, into.number, into.ok = standing(r.Body)
-		}
-	}
-	elsewhere := c.job.Elsewhere != ""
-	a, v := c.repeat(toStatus, build, read, func(a answer) (v load.Verdict, open bool) {
-		if a.status != 200 {
-			v = unexpected(a.status)
-		} else if !a.ok && !elsewhere {
-			v = failed("a status without its code")
-		}
-		return v, false
-	})
-	if v.Outcome == load.Completed && !elsewhere {
-		c.learn(i, before, &a)
-	}
-	return v
-}
-
-// learn records the result of a poll if it is newer than everything known, or older than what was known before the poll
-// started. So the recorded statuses of a payment are in an order in which one client could have received them.
-func (c *client) learn(i int, before uint32, a *answer) {
-	known := &c.versions[i]
-	if a.number >= before && a.number <= known.Load() {
-		return
-	}
-	c.news.Lock()
-	defer c.news.Unlock()
-	if a.number >= before && a.number <= known.Load() {
-		return
-	}
-	known.Store(max(known.Load(), a.number))
-	c.words.add(c.job.Number+int64(i), audit.Told{Payment: c.stock[i].ID, Source: audit.ByAPI, Status: a.code, Version: a.number})
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -135,13 +134,6 @@ func TestOwnConnectionIsOpenedAndClosedWithTheVisit(t *testing.T) {
 	}
 	f(true, 3)
 	f(false, 1)
-}
-
-func TestAReturningCustomerDoesNotSignIn(t *testing.T) {
-	o := visits(t, newBank(t), 3, Job{Kind: Returning, Stock: 2})
-	if got := stepsOf(o); got["sign in"] != 0 || got["confirm page"] != 3 || o.Load.Completed != 3 || o.NextNumber != 5 {
-		t.Errorf("steps %v, %d completed (%v), next number %d", got, o.Load.Completed, o.Load.Reasons, o.NextNumber)
-	}
 }
 
 func TestThinkingTimeIsNotLatency(t *testing.T) {
@@ -448,81 +440,9 @@ func TestLostCreateIsRepeatedWithTheSameKey(t *testing.T) {
 		}
 		return nil
 	}
-	h := hasty()
-	h.Repeats = 1
-	o := one(t, b, Job{Kind: Create, Habits: h}, load.Completed, "", "RCVD", "RCVD")
-	if len(b.creates) != 3 || b.creates[0] != b.creates[1] || b.creates[0] != b.creates[2] || o.Retries != 1 {
+	o := one(t, b, Job{Kind: Flow, Habits: hasty()}, load.Completed, "", "RCVD", "ACSC")
+	if len(b.creates) != 2 || b.creates[0] != b.creates[1] || o.Retries != 1 {
 		t.Errorf("%d retries, creates %q", o.Retries, b.creates)
-	}
-}
-
-func TestRepeatThatCreatesAnotherPaymentIsDetected(t *testing.T) {
-	b := newBank(t)
-	b.forgets = true
-	b.script = func(name string, _ *scripted, times int) *event {
-		if name == "POST create" {
-			clear(b.orders)
-		}
-		return nil
-	}
-	o := visits(t, b, 1, Job{Kind: Create, Habits: Habits{Repeats: 1}})
-	if o.Load.Reasons["a repeat named another payment"] != 1 {
-		t.Errorf("reasons %v", o.Load.Reasons)
-	}
-}
-
-func TestPollersRecordOnlyNewStatuses(t *testing.T) {
-	b := newBank(t)
-	b.first = 40
-	b.script = func(name string, o *scripted, times int) *event {
-		if name == "GET status" && o.n == 1 && times > 2 {
-			return &event{answer: loadtest.Reply(200, "", `{"transactionStatus":"ACSC","version":3}`)}
-		}
-		return nil
-	}
-	o := visits(t, b, 100, Job{Kind: Status, Stock: 3, Number: 40})
-	all := told(o)
-	if o.Load.Completed != 100 || len(all) != 3 || o.NextNumber != 143 || len(b.statuses) < 60 {
-		t.Errorf("%d polls, told %v, next number %d", o.Load.Completed, all, o.NextNumber)
-	}
-	for id, words := range all {
-		want := []string{"RCVD"}
-		if strings.HasSuffix(id, "1") {
-			want = append(want, "ACSC")
-		}
-		if !slices.Equal(words, want) {
-			t.Errorf("%s: told %v, expected %v", id, words, want)
-		}
-	}
-}
-
-// A status from another server says nothing about the bank and must not reach the audit.
-func TestPollsOfAnotherServerAreNotRecorded(t *testing.T) {
-	b := newBank(t)
-	b.script = func(name string, _ *scripted, _ int) *event {
-		if name == "GET status" {
-			return &event{answer: loadtest.Reply(200, "", `{"transactionStatus":"ACSC","version":3}`)}
-		}
-		return nil
-	}
-	o := visits(t, b, 5, Job{Kind: Status, Stock: 1, Elsewhere: "hello.example:443"})
-	if all := told(o); o.Load.Completed != 5 || !slices.Equal(all["0197a9a4-5b7f-7000-8000-000000000000"], []string{"RCVD"}) {
-		t.Errorf("%d polls, told %v", o.Load.Completed, all)
-	}
-}
-
-// If a status contradicts an earlier one, the audit must learn of it.
-func TestStatusThatGoesBackIsRecorded(t *testing.T) {
-	b := newBank(t)
-	b.script = func(name string, _ *scripted, times int) *event {
-		if name == "GET status" && times == 2 {
-			return &event{answer: loadtest.Reply(200, "", `{"transactionStatus":"ACSC","version":3}`)}
-		}
-		return nil
-	}
-	o := visits(t, b, 3, Job{Kind: Status, Stock: 1})
-	if all := told(o); !slices.Equal(all["0197a9a4-5b7f-7000-8000-000000000000"], []string{"RCVD", "ACSC", "RCVD"}) {
-		t.Errorf("told %v", all)
 	}
 }
 

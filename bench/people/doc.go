@@ -1,5 +1,5 @@
 // Package people simulates the people and programs that use a bank: customers with browsers, the shops and payment
-// platforms that send them, programs that poll the status of payments, and customers who only sign in.
+// platforms that send them or debit under mandates, and customers who only sign in.
 //
 //	Job ──> Prepare ──> Prepared.Run ──> Outcome ──> audit
 //	(JSON)  payments    load.Crowd:      load.Result, and what

@@ -45,9 +45,6 @@ type Habits struct {
 	WidePercent int `json:"widePercent,omitempty"`
 	// SkipsThinking makes the polls and new connections that the times of Think cause, without waiting for those times.
 	SkipsThinking bool `json:"skipsThinking,omitempty"`
-	// Repeats is the share of creates that an API client sends again although the first was answered: 0 to 1. Both must
-	// return the same payment.
-	Repeats float64 `json:"repeats"`
 }
 
 // Think has mean thinking times. Each time is drawn from a lognormal distribution with a coefficient of variation of 1,
@@ -107,9 +104,6 @@ func (h *Habits) check() error {
 	}
 	if h.Tries < 0 || h.Tries > TriesMax {
 		return fmt.Errorf("people: %d tries; 0 to %d are possible", h.Tries, TriesMax)
-	}
-	if !(h.Repeats >= 0 && h.Repeats <= 1) {
-		return fmt.Errorf("people: a share of repeats of %v; it belongs between 0 and 1", h.Repeats)
 	}
 	return nil
 }

@@ -17,31 +17,21 @@ import (
 const (
 	// Flow is a customer's whole way from the shop and back, including the sign-in.
 	Flow = "flow"
-	// Returning is like Flow, but the customers are already signed in.
-	Returning = "returning"
 	// Confirm is the last part of a flow: customers who have chosen their account send the code and wait for a definite
 	// outcome. Everything before is done in preparation.
 	Confirm = "confirm"
-	// Create is a payment platform without customers. It creates payments over mutual TLS, and repeats requests that
-	// were not answered with the same idempotency key.
-	Create = "create"
-	// Debit is a payment platform that debits under mandates, and repeats requests like Create.
+	// Debit is a payment platform that debits under mandates, and repeats unanswered requests with the same idempotency key.
 	Debit = "debit"
-	// Status requests the status of payments that were created in preparation.
-	Status = "status"
 	// SignIn is customers who open a payment's link, sign in, look at the confirm page and leave.
 	SignIn = "sign-in"
 )
 
 // kinds are the steps that each kind of job records.
 var kinds = map[string][]step{
-	Flow:      {toCreate, toEntry, toWait, toLine, toSignIn, toConfirm, toChoose, toCode, toSend, toResult, toBusy, toWord, toAdmitted},
-	Returning: {toCreate, toEntry, toWait, toLine, toSignIn, toConfirm, toChoose, toCode, toSend, toResult, toBusy, toWord, toAdmitted},
-	Confirm:   {toSend, toResult, toBusy, toCode, toWord},
-	Create:    {toCreate, toRepeat},
-	Debit:     {toDebit},
-	Status:    {toStatus},
-	SignIn:    {toEntry, toSignIn, toConfirm},
+	Flow:    {toCreate, toEntry, toWait, toLine, toSignIn, toConfirm, toChoose, toCode, toSend, toResult, toBusy, toWord, toAdmitted},
+	Confirm: {toSend, toResult, toBusy, toCode, toWord},
+	Debit:   {toDebit},
+	SignIn:  {toEntry, toSignIn, toConfirm},
 }
 
 // step is a part of a flow that is measured separately. Most steps are one request with its answer.
@@ -49,9 +39,7 @@ type step uint8
 
 const (
 	toCreate step = iota
-	toRepeat
 	toDebit
-	toStatus
 	toEntry
 	toWait
 	toLine
@@ -99,7 +87,7 @@ const StepAdmitted = "admitted visit"
 
 func (s step) String() string {
 	return [...]string{
-		"create", "repeat", "debit", "status", "sign-in page", "look at the line", StepLine, StepSignIn, "confirm page", "choose account", "code page", StepSend, "result page", "busy page", StepWord,
+		"create", "debit", "sign-in page", "look at the line", StepLine, StepSignIn, "confirm page", "choose account", "code page", StepSend, "result page", "busy page", StepWord,
 		StepWordProfessional, StepWordMass, StepAdmitted, "ask for a message", "wait for the message", "resource or poll of a page",
 	}[s]
 }
@@ -163,15 +151,10 @@ type Job struct {
 	Trace bool `json:"trace,omitempty"`
 	// Tiers also records StepWord for each tier of customers, if the job has that step.
 	Tiers bool `json:"tiers,omitempty"`
-	// Stock is the number of payments that are created in preparation, for Status to ask about and for SignIn to open.
-	// 0: StockDefault.
+	// Stock is the number of payments that are created in preparation, for SignIn to open. 0: StockDefault.
 	Stock int `json:"stock,omitempty"`
 	// Mandates are the ids of the mandates under which a job of kind Debit debits, at random. See Consents.
 	Mandates []string `json:"mandates,omitempty"`
-	// Elsewhere is the address of another server, with the TLS settings of the partner API, to which jobs of kind
-	// Status send their requests instead. Any answer with status 200 is accepted, and its content is ignored. Empty:
-	// the bank.
-	Elsewhere string `json:"elsewhere,omitempty"`
 }
 
 // Range is a part of a list: from index From up to, but not including, To.
@@ -318,8 +301,6 @@ func (j *Job) Check() error {
 		return fmt.Errorf("people: %s: payments in advance need a job of kind %s, with a curve and without a lifetime", j.Name, Flow)
 	case j.Gateway.URL != "" && j.of() > 1:
 		return fmt.Errorf("people: %s: %d processes cannot share a message gateway; use one", j.Name, j.of())
-	case j.Elsewhere != "" && j.Kind != Status:
-		return fmt.Errorf("people: %s: a job of kind %s goes to %s; only %s can go elsewhere than to the bank", j.Name, j.Kind, j.Elsewhere, Status)
 	case j.Customers.From < 0 || j.people() && j.customers() < j.of():
 		return fmt.Errorf("people: %s: customers %d to %d for %d processes; each needs one", j.Name, j.Customers.From, j.Customers.To, j.of())
 	}
@@ -363,7 +344,7 @@ func (j *Job) customers() int { return cmp.Or(len(j.Devices), j.Customers.To-j.C
 func (j *Job) share(all int) int { return (all - j.Share + j.of() - 1) / j.of() }
 
 // ByCustomers reports whether customers make the requests of a kind of job, and not a partner's programs.
-func ByCustomers(kind string) bool { return kind != Create && kind != Debit && kind != Status }
+func ByCustomers(kind string) bool { return kind != Debit }
 
 // people reports whether customers make the job's requests.
 func (j *Job) people() bool { return ByCustomers(j.Kind) }

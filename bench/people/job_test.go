@@ -116,7 +116,7 @@ func TestFailedPreparationSaysWhy(t *testing.T) {
 	b.script = func(name string, _ *scripted, _ int) *event {
 		return map[string]*event{"POST create": {answer: loadtest.Reply(400, "", "")}}[name]
 	}
-	j := Job{Name: "s", Kind: Status, Curve: load.Constant(1), Measure: time.Second, Connections: 1, Stock: 2}
+	j := Job{Name: "s", Kind: SignIn, Curve: load.Constant(1), Measure: time.Second, Connections: 1, Customers: Range{0, 1}, Stock: 2}
 	synctest.Test(t, func(t *testing.T) {
 		b.t = t
 		defer b.serving.Wait()
@@ -129,7 +129,7 @@ func TestFailedPreparationSaysWhy(t *testing.T) {
 
 func TestJobsAndOutcomesSurviveJSON(t *testing.T) {
 	j := Job{
-		Name: "x", Kind: Returning, Seed: 1<<64 - 1, Curve: load.Curve{{From: 0, PerSecond: 1.5}, {From: time.Second, PerSecond: 3}},
+		Name: "x", Kind: SignIn, Seed: 1<<64 - 1, Curve: load.Curve{{From: 0, PerSecond: 1.5}, {From: time.Second, PerSecond: 3}},
 		Bursts: &load.Bursts{Factor: 3, Calm: time.Second, Burst: time.Second}, AtOnce: 3, WarmUp: 1, Measure: 2, CoolDown: 12, Grace: 3, Customers: Range{4, 5}, Share: 6, Of: 7,
 		Connections: 8, Number: 9, SLO: 10, Habits: Impatient(), Stock: 11,
 	}
@@ -181,15 +181,12 @@ func TestInvalidJobsAreRefused(t *testing.T) {
 	f("more shares than connections", func(j *Job) { j.Of = 5 }, false)
 	f("less at once than shares", func(j *Job) { j.Curve, j.AtOnce, j.Of = nil, 1, 2 }, false)
 	f("no customers", func(j *Job) { j.Customers = Range{5, 5} }, false)
-	f("none are needed", func(j *Job) { j.Kind, j.Customers = Create, Range{} }, true)
-	f("polls elsewhere", func(j *Job) { j.Kind, j.Elsewhere = Status, "hello.example:443" }, true)
-	f("payments elsewhere", func(j *Job) { j.Elsewhere = "hello.example:443" }, false)
+	f("none are needed", func(j *Job) { j.Kind, j.Mandates, j.Customers = Debit, []string{"mandate"}, Range{} }, true)
 	f("negative number", func(j *Job) { j.Number = -1 }, false)
 	f("stock", func(j *Job) { j.Stock = StockMax + 1 }, false)
 	f("tries", func(j *Job) { j.Habits.Tries = TriesMax + 1 }, false)
 	f("negative patience", func(j *Job) { j.Habits.Patience = -1 }, false)
 	f("endless thought", func(j *Job) { j.Habits.Think.Code = 2 * ThinkMax }, false)
-	f("repeats", func(j *Job) { j.Habits.Repeats = 1.5 }, false)
 }
 
 func TestStatusesOfAFlowStayInOrder(t *testing.T) {

@@ -49,8 +49,5 @@ func (h Habits) String() string {
 	if h.Spins {
 		parts = append(parts, "wait as long for the answer to the code")
 	}
-	if h.Repeats > 0 {
-		parts = append(parts, fmt.Sprintf("repeat %.0f %% of creates", 100*h.Repeats))
-	}
 	return strings.Join(parts, "; ")
 }

@@ -46,13 +46,11 @@ type Prepared struct {
 	phones          *Phones   // nil without Job.Gateway
 	provider        *provider // nil: the bank has none
 	roster          *roster
-	ready           []Checkout      // for Confirm, in the order in which this process uses them
-	stock           []Order         // the same in all processes; with Job.InAdvance, one for each visit of this process
-	versions        []atomic.Uint32 // newest known version of each payment of the stock
-	news            sync.Mutex      // guards changes of versions
-	from            int64           // number of the run's first request
-	arrivals        int64           // of an open loop, in all shares together
-	index           [steps]int      // into CrowdRun.Steps; negative: not recorded
+	ready           []Checkout // for Confirm, in the order in which this process uses them
+	stock           []Order    // the same in all processes; with Job.InAdvance, one for each visit of this process
+	from            int64      // number of the run's first request
+	arrivals        int64      // of an open loop, in all shares together
+	index           [steps]int // into CrowdRun.Steps; negative: not recorded
 	took            time.Duration
 	ran             bool
 
@@ -137,12 +135,10 @@ func (p *Prepared) open(bank *Doors) (err error) {
 	if p.customers, err = load.NewLines(bank.Customer, mine); err != nil {
 		return err
 	}
-	shop := bank.Partner
-	shop.Addr = cmp.Or(j.Elsewhere, shop.Addr)
 	if ByCustomers(j.Kind) {
 		mine = max(1, j.share(min(j.Connections, shopConnections)))
 	}
-	p.shop, err = load.NewLines(shop, mine)
+	p.shop, err = load.NewLines(bank.Partner, mine)
 	return err
 }
 
@@ -157,7 +153,7 @@ func (p *Prepared) prepare(ctx context.Context, bank *Doors) error {
 			return err
 		}
 	}
-	createsPayments := j.Kind == Flow || j.Kind == Create || j.Kind == Debit
+	createsPayments := j.Kind == Flow || j.Kind == Debit
 	if createsPayments && !j.InAdvance {
 		return nil
 	}
@@ -167,17 +163,13 @@ func (p *Prepared) prepare(ctx context.Context, bank *Doors) error {
 	}
 	defer shop.Close()
 	switch j.Kind {
-	case Status, SignIn, Returning:
+	case SignIn:
 		stock := cmp.Or(j.Stock, StockDefault)
 		p.from += int64(stock)
 		// Each process creates the whole stock with the same keys and therefore gets the same payments. So the payment
 		// that a request is about does not depend on the number of processes.
 		if p.stock, err = p.creates(ctx, shop, stock, func(i int) int64 { return j.Number + int64(i) }); err != nil {
 			return err
-		}
-		p.versions = make([]atomic.Uint32, len(p.stock))
-		for i := range p.versions {
-			p.versions[i].Store(1)
 		}
 	case Confirm, Flow:
 		turns := p.turns()
@@ -188,7 +180,7 @@ func (p *Prepared) prepare(ctx context.Context, bank *Doors) error {
 			return err
 		}
 	}
-	if j.Kind != Confirm && j.Kind != Returning {
+	if j.Kind != Confirm {
 		return nil
 	}
 	site, err := p.pool(ctx, bank.Customer, SignInsAtOnce)
@@ -196,10 +188,7 @@ func (p *Prepared) prepare(ctx context.Context, bank *Doors) error {
 		return err
 	}
 	defer site.Close()
-	if j.Kind == Confirm {
-		return p.toCodePage(ctx, site)
-	}
-	return p.signedIn(ctx, site)
+	return p.toCodePage(ctx, site)
 }
 
 // turns returns the maximum number of flows that this process will start: those of the schedule, or one per customer.
@@ -281,29 +270,6 @@ func (p *Prepared) toCodePage(ctx context.Context, site *load.Pool) error {
 	for i := range p.ready {
 		p.ready[i].Who = Person{} // the roster has it
 		p.roster.members[i].cookies.session = p.ready[i].Cookie
-	}
-	return nil
-}
-
-// signedIn signs in the customers that the run will use.
-func (p *Prepared) signedIn(ctx context.Context, site *load.Pool) error {
-	if turns := p.turns(); turns < len(p.roster.members) {
-		p.roster.members = p.roster.members[:max(1, turns)]
-	}
-	err := each(ctx, site, len(p.roster.members), func(c *load.Client, i int) load.Verdict {
-		m := &p.roster.members[i]
-		w := Browser{p.maker, c}
-		action, bad := w.enter(p.stock[p.place(i)%int64(len(p.stock))].Link, &m.cookies.session)
-		if bad == nil {
-			_, bad = w.Send(action, &m.cookies.session, "confirm", "username", m.Username, "password", m.Password)
-		}
-		if bad != nil {
-			return *bad
-		}
-		return load.Verdict{}
-	})
-	if err != nil {
-		return fmt.Errorf("people: %s: signing customers in: %w", p.job.Name, err)
 	}
 	return nil
 }

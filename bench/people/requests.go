@@ -50,10 +50,9 @@ type Maker struct {
 	Seed                      uint64
 	Run                       string // prefix of idempotency keys
 	CustomerHost, PartnerHost string
-	Redirect                  string    // where the bank sends customers back to the shop
-	Cookie                    string    // name of the session cookie
-	Notify                    string    // where the bank sends the webhooks of payments; empty: they have none
-	Expires                   time.Time // when the payments of Create expire; zero: the bank's default
+	Redirect                  string // where the bank sends customers back to the shop
+	Cookie                    string // name of the session cookie
+	Notify                    string // where the bank sends the webhooks of payments; empty: they have none
 
 	terms Terms
 }
@@ -78,7 +77,7 @@ func (m *Maker) Status(b []byte, id string, n int64) []byte {
 }
 
 // Create creates payment n.
-func (m *Maker) Create(b []byte, n int64) []byte { return m.create(b, n, m.Expires, time.Time{}) }
+func (m *Maker) Create(b []byte, n int64) []byte { return m.create(b, n, time.Time{}, time.Time{}) }
 
 // create is Create with the payment's expiresAt and bookBy. A time that is zero is left out.
 func (m *Maker) create(b []byte, n int64, expires, bookBy time.Time) []byte {
@@ -137,15 +136,6 @@ func (m *Maker) Page(b []byte, path, cookie string) []byte {
 // Form sends a form to the customer pages. fields are names and values in turn.
 func (m *Maker) Form(b []byte, path, cookie string, fields ...string) []byte {
 	return m.form(b, path, &cookies{session: cookie}, fields)
-}
-
-// Program requests JSON from the customer pages, as an app does.
-func (m *Maker) Program(b []byte, path string) []byte {
-	b = append(b, "GET "...)
-	b = append(b, path...)
-	b = append(b, " HTTP/1.1\r\nHost: "...)
-	b = append(b, m.CustomerHost...)
-	return append(b, "\r\nAccept: application/json\r\n\r\n"...)
 }
 
 func (m *Maker) page(b []byte, path string, c *cookies) []byte { return m.get(b, path, acceptPage, c) }

@@ -66,8 +66,7 @@ func newRoster(d *demo.Demo, j *Job) (*roster, error) {
 		who := &d.Customers[index]
 		r.members[i].professional, r.members[i].phone = who.Professional, who.Phone
 		r.members[i].byProvider = who.ByProvider
-		signsInBefore := j.Kind == Confirm || j.Kind == Returning
-		if who.ByProvider && signsInBefore {
+		if who.ByProvider && j.Kind == Confirm {
 			return nil, fmt.Errorf("people: %s: %s signs in at the identity provider; a job of kind %s needs customers with a password", j.Name, who.Username, j.Kind)
 		}
 		if len(j.Passkeys) > 0 {

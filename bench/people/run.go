@@ -94,18 +94,14 @@ func (p *Prepared) outcome(r *load.Result) *Outcome {
 
 // moves reports whether the job's customers confirm payments.
 func (p *Prepared) moves() bool {
-	return p.job.Kind == Flow || p.job.Kind == Returning || p.job.Kind == Confirm
+	return p.job.Kind == Flow || p.job.Kind == Confirm
 }
 
 // flow returns what each arrival does.
 func (p *Prepared) flow() load.Flow {
 	switch p.job.Kind {
-	case Create:
-		return func(v *load.Visit) load.Verdict { return (&client{p, v}).express() }
 	case Debit:
 		return func(v *load.Visit) load.Verdict { return (&client{p, v}).debit() }
-	case Status:
-		return func(v *load.Visit) load.Verdict { return (&client{p, v}).poll() }
 	case Confirm:
 		return func(v *load.Visit) load.Verdict { return p.served(v, (*customer).paying) }
 	case SignIn:
@@ -145,14 +141,12 @@ func (p *Prepared) turn(v *load.Visit) int64 { return (v.N - p.from) / int64(p.j
 
 // shopping is a customer's whole way: the shop creates the payment and sends the customer to its link.
 func (c *customer) shopping() load.Verdict {
-	c.who.cookies.pass = "" // it belongs to another payment
-	if c.job.Kind == Flow {
-		c.who.cookies.session = "" // a browser forgets the session when its window is closed
-	}
+	c.who.cookies.pass = ""    // it belongs to another payment
+	c.who.cookies.session = "" // a browser forgets the session when its window is closed
 	var v load.Verdict
 	if c.job.InAdvance {
 		c.order = c.stock[c.turn(c.v)]
-	} else if c.order, v = (&client{c.Prepared, c.v}).create(c.v.N, toCreate); v.Outcome != load.Completed {
+	} else if c.order, v = (&client{c.Prepared, c.v}).create(c.v.N); v.Outcome != load.Completed {
 		return v
 	}
 	return c.browse(c.navigate(toEntry, c.order.Link))

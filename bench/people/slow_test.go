@@ -28,13 +28,12 @@ func TestSharesTogetherMakeExactlyTheSameRequests(t *testing.T) {
 				t.Errorf("%s: one process made %d %s, three made %d, and they differ", kind, len(a), what, len(b))
 			}
 		}
-		stock := map[string]bool{Status: true, SignIn: true, Returning: true}[kind]
+		stock := kind == SignIn
 		if stock {
 			// Each process creates the whole stock with the same keys.
 			thrice.creates = slices.Compact(sorted(thrice.creates))
 		}
 		same("creates", once.creates, thrice.creates)
-		same("status requests", once.statuses, thrice.statuses)
 		same("sign-ins", once.signIns, thrice.signIns)
 		if one.Load.Offered != three.Load.Offered || one.NextNumber != three.NextNumber || one.Load.Offered == 0 || one.Unserved+three.Unserved+one.Skipped+three.Skipped > 0 {
 			t.Errorf("%s: offered %d and %d, next %d and %d, %d and %d customers passed over", kind,
@@ -45,11 +44,8 @@ func TestSharesTogetherMakeExactlyTheSameRequests(t *testing.T) {
 				three.Load.Completed, three.Load.Offered, three.Load.Reasons, len(one.Told), len(three.Told))
 		}
 	}
-	short := Habits{Think: Think{SignIn: 20 * time.Millisecond, Confirm: 10 * time.Millisecond, Code: 5 * time.Millisecond}, Repeats: .3}
+	short := Habits{Think: Think{SignIn: 20 * time.Millisecond, Confirm: 10 * time.Millisecond, Code: 5 * time.Millisecond}}
 	f(Flow, short)
-	f(Returning, short)
 	f(Confirm, short)
-	f(Create, short)
-	f(Status, short)
 	f(SignIn, short)
 }

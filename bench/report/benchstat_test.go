@@ -59,9 +59,6 @@ func overloaded() *Result {
 	}
 	r.Headlines = []Headline{{"goodput at 2× the core's peak", 97, "%", "the same load without admission control", 15, "Completed within 2 s."}}
 	r.LeftOut = []string{"Webhooks."}
-	for i := range 20 {
-		r.Samples = append(r.Samples, Sample{float64(i), 100 + int64(i), 500, 1200})
-	}
 	return r
 }
 

@@ -2,7 +2,6 @@ package report
 
 import (
 	"bytes"
-	"encoding/json"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -87,7 +86,7 @@ func TestPageHasItsSectionsInReadingOrder(t *testing.T) {
 	last := 0
 	for _, want := range []string{
 		"This run is valid.", r.Asked, "The answer", "compared with 15.0 % (the same load without admission control)", "Work completed in time", "with admission control", "Outcomes of everything", "Lost: 0. Duplicated: 0.",
-		"Is the money right?", "Every acknowledged payment was debited once, and no other payment was debited: 11,001 settled payments", "11,001 unreversed debits", "24,001 statements to clients", "Latency", "Step by step", "Second by second", "Memory, goroutines and files of the bank",
+		"Is the money right?", "Every acknowledged payment was debited once, and no other payment was debited: 11,001 settled payments", "11,001 unreversed debits", "24,001 statements to clients", "Latency", "Step by step", "Second by second",
 		"Processor time", "Machine and settings", "model ps at 2× its speed", "2 processes, on the same machine and cores as the bank", "What was not measured", "How to repeat this run", r.Command, "Glossary", "goodput", "SLO", "open loop", "intended start", "p99", "void",
 	} {
 		at := strings.Index(page[last:], want)
@@ -221,7 +220,7 @@ func TestPlotsWithoutDataAreNotWritten(t *testing.T) {
 		t.Errorf("of a run of one node: %v", got)
 	}
 	r, dir := overloaded(), filepath.Join(t.TempDir(), "out")
-	want := append([]string{GoodputName, OutcomesName, LatencyName, SamplesName}, "timeline-overload-off-0.5x.svg", "timeline-overload-on-0.5x.svg", "timeline-overload-off-2x.svg", "timeline-overload-on-2x.svg", "timeline-overload-off-10x.svg", "timeline-overload-on-10x.svg")
+	want := append([]string{GoodputName, OutcomesName, LatencyName}, "timeline-overload-off-0.5x.svg", "timeline-overload-on-0.5x.svg", "timeline-overload-off-2x.svg", "timeline-overload-on-2x.svg", "timeline-overload-off-10x.svg", "timeline-overload-on-10x.svg")
 	if got := names(r.pictures()); !slices.Equal(got, want) {
 		t.Errorf("of an overload: %v", got)
 	}
@@ -421,7 +420,6 @@ func drawnResult(t *rapid.T) *Result {
 		}
 		r.Phases = append(r.Phases, p)
 	}
-	r.Samples = r.Samples[:rapid.IntRange(0, 20).Draw(t, "samples")]
 	return r
 }
 
@@ -435,41 +433,5 @@ func TestEveryResultCanBeWritten(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-	})
-}
-
-// A result file may come from anywhere. Reading it must give an error or a result that can be shown.
-func FuzzRead(f *testing.F) {
-	small := overloaded() // the fuzzer mutates inputs byte by byte, so short ones are better
-	small.Phases, small.Samples = small.Phases[3:5], small.Samples[:2]
-	for i := range small.Phases {
-		p := &small.Phases[i]
-		p.Latency.Curve, p.Timeline = p.Latency.Curve[:3], p.Timeline[:8]
-	}
-	for _, r := range []*Result{small, {Version: Version}} {
-		text, err := r.JSON()
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(text)
-	}
-	f.Add([]byte(`{"version":3,"phases":[{"server":"bank","offered":-1,"inSLO":-9223372036854775808,"multiple":1e300,"peakPerSecond":1e-300,"goodputPercent":-5},{"server":"bank","multiple":1e-300,"peakPerSecond":1,"latency":{"count":1,"curve":[{"percentile":99,"ns":1},{"percentile":99,"ns":1}]}}],"disturbances":[{"node":"<b>","longestMs":1e300,"gapMs":-1}],"samples":[{"second":1e18},{"second":-1e18}],"audits":[{"of":"x","report":null}]}`))
-	f.Add([]byte(`{"version":1}`))
-	f.Fuzz(func(t *testing.T, text []byte) {
-		file := filepath.Join(t.TempDir(), JSONName)
-		if err := os.WriteFile(file, text, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		r, err := Read(file)
-		if err != nil {
-			if json.Valid(text) && !strings.Contains(err.Error(), file) {
-				t.Errorf("the error does not name the file: %v", err)
-			}
-			return
-		}
-		if _, err := r.HTML(); err != nil {
-			t.Error(err)
-		}
-		_, _ = r.Markdown(), r.Benchstat()
 	})
 }

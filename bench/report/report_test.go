@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -153,8 +154,12 @@ func TestWrittenResultCanBeReadBack(t *testing.T) {
 	if err := r.Write(dir); err != nil {
 		t.Fatal(err)
 	}
-	again, err := Read(filepath.Join(dir, JSONName))
+	written, err := os.ReadFile(filepath.Join(dir, JSONName))
 	if err != nil {
+		t.Fatal(err)
+	}
+	var again Result
+	if err := json.Unmarshal(written, &again); err != nil {
 		t.Fatal(err)
 	}
 	before, _ := r.JSON()

@@ -14,18 +14,7 @@ import (
 )
 
 // Version is the version of the JSON schema. It increases with every change that readers of the file must know about.
-//
-// Version 2 (2026-11): adds the question, headlines, what was left out and the command; arms, multiples of the core's
-// peak, objectives, abandoned and in-doubt requests, timelines and step counts of each phase; samples; one audit per
-// arm.
-//
-// Version 3 (2026-11): adds disturbances of a cluster's nodes and their effect on confirmations; the number of workers.
-//
-// Version 4 (2026-11): adds operators' changes to the number of workers; the balancer, and how many passwords each
-// worker could check.
-//
-// Version 5 (2026-12): adds the hours of a replayed day.
-const Version = 5
+const Version = 6
 
 // Schema is the JSON schema of Result.
 //
@@ -53,7 +42,6 @@ type Result struct {
 	Scalings []Scaling `json:"scalings,omitempty"`
 	// Hours are those of a replayed day, one bank after the other.
 	Hours    []Hour    `json:"hours,omitempty"`
-	Samples  []Sample  `json:"samples"` // of the bank during the whole run, in order of time
 	Profiles []Profile `json:"profiles"`
 	// Audit is set if the run had one bank. If it had several, such as one per arm, Audits is set instead.
 	Audit    *audit.Report `json:"audit,omitempty"`
@@ -135,14 +123,6 @@ type Hour struct {
 	// The parts of Came and Paid that are debits under mandates. The rest are redirects.
 	CameByMandate int64 `json:"cameByMandate,omitempty"`
 	PaidByMandate int64 `json:"paidByMandate,omitempty"`
-}
-
-// Sample is what the bank's process used at one moment of a run.
-type Sample struct {
-	Second     float64 `json:"second"` // since Started
-	ResidentMB int64   `json:"residentMB"`
-	Goroutines int64   `json:"goroutines"`
-	Files      int64   `json:"files"` // open file descriptors, including sockets
 }
 
 // Setting is the configuration of the bank under load.

@@ -63,7 +63,7 @@ func (r *Result) view() *view {
 		r.askedSection(), r.headlineSection(), r.expansionSection(), r.bookLaterSection(), r.rushSection(), r.disturbancesSection(),
 		r.scalingsSection(), r.daySection(),
 		r.goodputSection(), r.outcomesSection(), r.auditSection(), r.ratesSection(), r.latencySection(), r.stepsSection(),
-		r.timelineSection(), r.samplesSection(), r.processorSection(), r.machineSection(), r.leftOutSection(), r.notesSection(), r.repeatSection(), r.profileSection(), r.wordsSection(),
+		r.timelineSection(), r.processorSection(), r.machineSection(), r.leftOutSection(), r.notesSection(), r.repeatSection(), r.profileSection(), r.wordsSection(),
 	} {
 		if len(s.Paragraphs)+len(s.Headlines)+len(s.Pictures)+len(s.Tables)+len(s.List)+len(s.Code)+len(s.Terms) > 0 {
 			v.Sections = append(v.Sections, s)
@@ -479,20 +479,6 @@ func (r *Result) scalingsSection() section {
 		s.Tables = append(s.Tables, each)
 	}
 	s.After = []string{"Joined: the leader knew the worker. Warm: the worker reported that it was ready. Serving: it had answered a customer who came through the balancer. First payment: the core had answered a payment that was admitted at this worker."}
-	return s
-}
-
-func (r *Result) samplesSection() section {
-	s := section{ID: "samples", Title: "Memory, goroutines and files of the bank"}
-	if p := r.samplesPicture(); p != nil {
-		s.Pictures = []*picture{p}
-		t := table{Columns: []column{{"second", number}, {"resident, MB", number}, {"goroutines", number}, {"open files", number}}}
-		for _, i := range slices.Compact([]int{0, len(r.Samples) / 4, len(r.Samples) / 2, len(r.Samples) * 3 / 4, len(r.Samples) - 1}) {
-			x := &r.Samples[i]
-			t.add(figure(x.Second), grouped(x.ResidentMB), grouped(x.Goroutines), grouped(x.Files))
-		}
-		s.Tables = []table{t}
-	}
 	return s
 }
 

@@ -18,7 +18,6 @@ const (
 	OutcomesName  = "outcomes.svg" //
 	RatesName     = "rates.svg"
 	LatencyName   = "latency.svg"
-	SamplesName   = "samples.svg"
 	DayName       = "day.svg"
 )
 
@@ -33,7 +32,7 @@ func some[T any](list []T) []T {
 // JSON returns the result in the format of the schema.
 func (r *Result) JSON() ([]byte, error) {
 	full := *r
-	full.Headlines, full.Phases, full.Samples, full.Profiles = some(r.Headlines), some(r.Phases), some(r.Samples), some(r.Profiles)
+	full.Headlines, full.Phases, full.Profiles = some(r.Headlines), some(r.Phases), some(r.Profiles)
 	full.Audits, full.Void, full.Failures, full.Notes, full.LeftOut = some(r.Audits), some(r.Void), some(r.Failures), some(r.Notes), some(r.LeftOut)
 	text, err := json.MarshalIndent(&full, "", " ")
 	if err != nil {
@@ -77,23 +76,7 @@ func (r *Result) Write(dir string) error {
 
 // pictures returns all plots for which the run has data.
 func (r *Result) pictures() []*picture {
-	all := []*picture{r.dayPicture(), r.expansionPicture(), r.goodputPicture(), r.outcomesPicture(), r.ratesPicture(), r.latencyPicture(), r.samplesPicture()}
+	all := []*picture{r.dayPicture(), r.expansionPicture(), r.goodputPicture(), r.outcomesPicture(), r.ratesPicture(), r.latencyPicture()}
 	all = slices.Concat(all, r.bookLaterPictures(), r.timelinePictures())
 	return slices.DeleteFunc(all, func(p *picture) bool { return p == nil })
-}
-
-// Read reads a result's JSON file.
-func Read(path string) (*Result, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("report: %w", err)
-	}
-	var r Result
-	if err := json.Unmarshal(text, &r); err != nil {
-		return nil, fmt.Errorf("report: %s: %w", path, err)
-	}
-	if r.Version != Version {
-		return nil, fmt.Errorf("report: %s has version %d, this program reads %d", path, r.Version, Version)
-	}
-	return &r, nil
 }

@@ -236,7 +236,7 @@ func (r *bottleneckRun) offer(ctx context.Context, job people.Job) (*report.Phas
 	offered := r.Multiples[0] * r.peak
 	what := fmt.Sprintf("%.0f payments per second are offered to %s", offered, r.what)
 	r.Do(what)
-	w := r.watching(ctx, time.Second, false)
+	w := r.watching(ctx, time.Second)
 	o, err := r.alone(ctx, report.Phase{
 		Name: r.Bottleneck, What: what, Server: "bank", Unit: "payments", RequestsEach: requestsEach[job.Kind], OfferedPerSecond: offered,
 		Arm: report.ArmOn, Multiple: r.Multiples[0], PeakPerSecond: r.peak,

@@ -67,5 +67,5 @@ func TestBottlenecksRefuseOptionsThatTheyWouldIgnore(t *testing.T) {
 	}
 	f(overload(), Options{Bottleneck: "disk"}, false)
 	f(overload(), Options{Bottleneck: "expiry", Slowdown: true}, false)
-	f(soak(), Options{Bottleneck: "expiry"}, false)
+	f(singleScenario(), Options{Bottleneck: "expiry"}, false)
 }

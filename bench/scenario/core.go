@@ -72,22 +72,15 @@ func (t *Target) coreVariation(ctx context.Context, variation float64, seed uint
 
 // coreSpeed multiplies the speed of the core's model.
 func (t *Target) coreSpeed(ctx context.Context, speed float64) error {
-	return t.coreWeather(ctx, speed, 0)
-}
-
-// coreWeather multiplies the speed of the core's model, and delays its answers.
-func (t *Target) coreWeather(ctx context.Context, speed float64, latency time.Duration) error {
-	faults := fmt.Appendf(nil, `{"capacity":%g,"extraLatencyMillis":%g}`, speed, float64(latency)/1e6)
-	_, err := fetch(ctx, http.MethodPut, t.Demo.Core.Admin+"/faults", faults)
+	_, err := fetch(ctx, http.MethodPut, t.Demo.Core.Admin+"/faults", fmt.Appendf(nil, `{"capacity":%g}`, speed))
 	return err
 }
 
 // coreChange is a change of the core under load.
 type coreChange struct {
-	at      time.Duration // since the load started
-	speed   float64
-	latency time.Duration
-	outage  string // instead of latency: coreRefuses or coreSilent
+	at     time.Duration // since the load started
+	speed  float64
+	outage string // coreRefuses or coreSilent; empty: none
 }
 
 // Outages of the simulated core, by the names of their faults.
@@ -98,7 +91,7 @@ const (
 
 func (t *Target) changeCore(ctx context.Context, c coreChange) error {
 	if c.outage == "" {
-		return t.coreWeather(ctx, c.speed, c.latency)
+		return t.coreSpeed(ctx, c.speed)
 	}
 	_, err := fetch(ctx, http.MethodPut, t.Demo.Core.Admin+"/faults", fmt.Appendf(nil, `{"capacity":%g,%q:true}`, c.speed, c.outage))
 	if err == nil && c.outage == coreRefuses { // the fault spares open connections

@@ -138,7 +138,7 @@ func (b *bench) rushAndScaleOut(ctx context.Context, name string, workers int) (
 	}
 	b.Do(fmt.Sprintf("%.0f customers per second; after %v, an operator adds %d workers", b.Rate, b.commandAt(), workers))
 	habits := b.expansionHabits()
-	watch := b.watching(ctx, time.Second, false)
+	watch := b.watching(ctx, time.Second)
 	o, err := b.alone(ctx, report.Phase{
 		Name: name, What: "whole payments by password through the line, while an operator adds workers", Server: "bank", Unit: "payments",
 		RequestsEach: requestsEach[people.Flow], OfferedPerSecond: b.Rate,

@@ -61,7 +61,7 @@ func TestOnlyScenariosWithArmsTakeFronts_WithDifferentNames(t *testing.T) {
 		}
 	}
 	f("overload", true, []string{"peer"}, "peer")
-	f("core-weather", true, []string{report.ArmOn, "peer", "other"}, "peer", "other")
+	f("singles-day-2010", true, []string{report.ArmOn, "peer", "other"}, "peer", "other")
 	f("single", false, nil, "peer")
 	f("overload", false, nil, "peer", "peer")
 	f("overload", false, nil, "on")

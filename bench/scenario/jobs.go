@@ -16,7 +16,7 @@ import (
 const auditPatience = time.Minute
 
 // requestsEach is the number of requests per counted unit of each kind of job, without repetitions.
-var requestsEach = map[string]int{people.Flow: 8, people.Returning: 7, people.Confirm: 2, people.Create: 1, people.Debit: 1, people.Status: 1, people.SignIn: 3}
+var requestsEach = map[string]int{people.Flow: 8, people.Confirm: 2, people.Debit: 1, people.SignIn: 3}
 
 // raise starts a new bank with the options of the run.
 func (b *bench) raise(ctx context.Context, bank Bank) (err error) {
@@ -179,4 +179,14 @@ func stepOf(o *people.Outcome, name string) *load.StepResult {
 		}
 	}
 	return nil
+}
+
+// tell adds a headline, and prints it.
+func (b *bench) tell(h report.Headline) {
+	b.headline(h)
+	baseline := ""
+	if h.Against != "" {
+		baseline = fmt.Sprintf(" (%s: %.4g)", h.Against, h.Baseline)
+	}
+	b.Say("  %s: %.4g %s%s. %s", h.Name, h.Value, h.Unit, baseline, h.Text)
 }

@@ -14,18 +14,16 @@ import (
 	"github.com/prometheus/common/model"
 
 	"netbank/bench/machine"
-	"netbank/bench/report"
 )
 
 // observed are values from the bank's metrics at one moment.
 type observed struct {
-	resident, goroutines, files float64
-	seats, queued               float64 // of the gate, for all classes
-	limit, line                 float64 // the concurrency limit, and customers in the waiting line
-	at                          time.Time
-	admitted                    float64 // confirmations that got a seat since the bank started
-	rate                        float64 // customers a second that the waiting room reckons the bank can serve
-	passwords, messages         float64 // that wait for their hash, and for the gateway
+	seats, queued       float64 // of the gate, for all classes
+	limit, line         float64 // the concurrency limit, and customers in the waiting line
+	at                  time.Time
+	admitted            float64 // confirmations that got a seat since the bank started
+	rate                float64 // customers a second that the waiting room reckons the bank can serve
+	passwords, messages float64 // that wait for their hash, and for the gateway
 
 	busy        time.Duration // see machine.Busy
 	busyPercent int64         // of all processors, since a watch's previous observation
@@ -68,21 +66,6 @@ func (t *Target) debits(ctx context.Context, operator string) (n uint64, err err
 	return n, err
 }
 
-// journaled is what the leader has written to its journal since it started.
-type journaled struct{ entries, commands, bytes float64 }
-
-func (t *Target) journaled(ctx context.Context) (j journaled, err error) {
-	families, err := t.metrics(ctx)
-	for _, m := range families["netbank_journal_batch_commands"].GetMetric() {
-		j.entries += float64(m.GetHistogram().GetSampleCount())
-		j.commands += m.GetHistogram().GetSampleSum()
-	}
-	for _, m := range families["netbank_journal_proposed_bytes_total"].GetMetric() {
-		j.bytes += m.GetCounter().GetValue()
-	}
-	return j, err
-}
-
 // observe reads the current values.
 func (t *Target) observe(ctx context.Context) (o observed, err error) {
 	families, err := t.metrics(ctx)
@@ -94,9 +77,6 @@ func (t *Target) observe(ctx context.Context) (o observed, err error) {
 		name string
 		into *float64
 	}{
-		{"process_resident_memory_bytes", &o.resident},
-		{"go_goroutines", &o.goroutines},
-		{"process_open_fds", &o.files},
 		{"netbank_gate_seats", &o.seats},
 		{"netbank_gate_queued", &o.queued},
 		{"netbank_gate_limit", &o.limit},
@@ -120,27 +100,22 @@ func (t *Target) observe(ctx context.Context) (o observed, err error) {
 
 // watch observes the bank periodically until end is called.
 type watch struct {
-	stop    context.CancelFunc
-	done    sync.WaitGroup
-	first   observed
-	last    observed
-	queued  float64 // highest value
-	seats   float64 // highest value
-	samples []report.Sample
-	all     []observed
-	missed  int
+	stop   context.CancelFunc
+	done   sync.WaitGroup
+	first  observed
+	last   observed
+	queued float64 // highest value
+	seats  float64 // highest value
+	all    []observed
 }
 
-// watching starts to observe the bank in the given interval. If samples is true, the report contains each observation.
-func (b *bench) watching(ctx context.Context, every time.Duration, samples bool) *watch {
+// watching starts to observe the bank in the given interval.
+func (b *bench) watching(ctx context.Context, every time.Duration) *watch {
 	ctx, cancel := context.WithCancel(ctx)
 	w := &watch{stop: cancel}
 	look := func() {
 		o, err := b.target.observe(ctx)
 		if err != nil {
-			if ctx.Err() == nil {
-				w.missed++
-			}
 			return
 		}
 		if w.first == (observed{}) {
@@ -149,13 +124,8 @@ func (b *bench) watching(ctx context.Context, every time.Duration, samples bool)
 			o.busyPercent = min(int64(100*(o.busy-w.last.busy)/o.at.Sub(w.last.at))/int64(runtime.NumCPU()), 100)
 		}
 		w.last, w.queued, w.seats = o, max(w.queued, o.queued), max(w.seats, o.seats)
-		if len(w.all) < samplesMax {
+		if len(w.all) < observationsMax {
 			w.all = append(w.all, o)
-		}
-		if samples && len(w.samples) < samplesMax {
-			w.samples = append(w.samples, report.Sample{
-				Second: time.Since(b.result.Started).Seconds(), ResidentMB: int64(o.resident) >> 20, Goroutines: int64(o.goroutines), Files: int64(o.files),
-			})
 		}
 	}
 	look()
@@ -174,8 +144,8 @@ func (b *bench) watching(ctx context.Context, every time.Duration, samples bool)
 	return w
 }
 
-// samplesMax limits the samples of a run: one per second for a day.
-const samplesMax = 24 * 3600
+// observationsMax limits the observations of a watch: one per second for a day.
+const observationsMax = 24 * 3600
 
 // end stops observing after a last observation.
 func (w *watch) end(ctx context.Context, t *Target) {
@@ -188,3 +158,16 @@ func (w *watch) end(ctx context.Context, t *Target) {
 
 // admitted returns how many confirmations have got a seat since the first observation.
 func (w *watch) admitted() int64 { return int64(w.last.admitted - w.first.admitted) }
+
+// announcedWaits returns how many customers came in within the range of time that they were shown first, earlier, and later.
+func (t *Target) announcedWaits(ctx context.Context) (counts [3]float64, _ error) {
+	families, err := t.metrics(ctx)
+	for _, m := range families["netbank_line_waits_total"].GetMetric() {
+		for i, shown := range [...]string{"inside", "earlier", "later"} {
+			if len(m.GetLabel()) == 1 && m.GetLabel()[0].GetValue() == shown {
+				counts[i] = m.GetCounter().GetValue()
+			}
+		}
+	}
+	return counts, err
+}

@@ -229,7 +229,7 @@ func (b *bench) overloadStep(ctx context.Context, arm string, multiple float64, 
 	if t.slowFor > 0 {
 		changes = []coreChange{{at: t.lead + t.slowFrom, speed: slowTo * speed}, {at: t.lead + t.slowFrom + t.slowFor, speed: speed}}
 	}
-	w, changed := b.watching(ctx, t.look, false), b.changing(ctx, changes)
+	w, changed := b.watching(ctx, t.look), b.changing(ctx, changes)
 	outcomes, err := b.together(ctx, phases, jobs)
 	w.end(ctx, b.target)
 	if err := errors.Join(err, changed()); err != nil {

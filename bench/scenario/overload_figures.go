@@ -197,3 +197,23 @@ func (b *bench) noteRush() {
 	}
 	b.leftOut("Balance inquiries.", "Network delays and losses.")
 }
+
+// countWaits reads from the bank's metrics how many customers waited as long as they were told, since the previous
+// call, and reports whether anybody was told.
+func (b *bench) countWaits(ctx context.Context, part, text string, before *[3]float64) (told bool, err error) {
+	now, err := b.target.announcedWaits(context.WithoutCancel(ctx))
+	if err != nil {
+		return false, err
+	}
+	inside, earlier, later := now[0]-before[0], now[1]-before[1], now[2]-before[2]
+	*before = now
+	all := inside + earlier + later
+	if all == 0 {
+		return false, nil
+	}
+	b.headline(report.Headline{
+		Name: "waits as long as announced, " + part, Value: 100 * inside / all, Unit: "%",
+		Text: fmt.Sprintf("Of %.0f customers who waited %s, %.0f came in within the range of time that the page had shown them first, %.0f earlier and %.0f later.", all, text, inside, earlier, later),
+	})
+	return true, nil
+}

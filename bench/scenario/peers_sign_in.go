@@ -7,11 +7,21 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"netbank/bench/load"
 	"netbank/bench/people"
 	"netbank/bench/report"
+	"netbank/session/derive"
+)
+
+const (
+	// hashing is how long the machine's own rate of password hashes is measured.
+	hashing = 2 * time.Second
+	// Parameters of the product's password hash (OWASP Password Storage Cheat Sheet): argon2id with 19 MiB, two passes, one lane.
+	argonKiB, argonPasses, argonLanes, argonKey = 19 << 10, 2, 1, 32
 )
 
 const peersSignInScenario = "peers-sign-in"
@@ -130,4 +140,24 @@ func (b *bench) keycloakSignIns(ctx context.Context, own float64) error {
 	b.note("Keycloak runs in production mode, after a warm-up of %v. It does less than netbank: its database is in memory, it does not count failed attempts, "+
 		"and nobody redeems the code. netbank syncs each attempt and each session to its journal.", compileFor*b.measure())
 	return nil
+}
+
+// hashRate returns how many passwords per second all processors of the machine can hash if they do nothing else.
+func hashRate(ctx context.Context) (float64, error) {
+	var (
+		done  atomic.Int64
+		group sync.WaitGroup
+	)
+	start := time.Now()
+	for range runtime.GOMAXPROCS(0) {
+		group.Go(func() {
+			r := derive.Request{Password: []byte("lotus-river-42"), Salt: make([]byte, 16), MemoryKiB: argonKiB, Passes: argonPasses, Lanes: argonLanes, KeySize: argonKey}
+			for time.Since(start) < hashing && ctx.Err() == nil {
+				r.Key()
+				done.Add(1)
+			}
+		})
+	}
+	group.Wait()
+	return float64(done.Load()) / time.Since(start).Seconds(), ctx.Err()
 }

@@ -57,7 +57,7 @@ func TestPeersBelongToTheirScenarios(t *testing.T) {
 	f("peers-sign-in", PeerOptions{}, "<nil>")
 	f("peers-sign-in", PeerOptions{Peers: []string{Envoy}}, "it has keycloak")
 	f("overload", PeerOptions{Peers: []string{Envoy}}, "has no peers")
-	f("core-weather", PeerOptions{Postgres: true}, "only peers-overload")
+	f("singles-day-2010", PeerOptions{Postgres: true}, "only peers-overload")
 	f("peers-overload", PeerOptions{Only: "nginx"}, "it has netbank, haproxy-knee")
 	f("overload", PeerOptions{Only: "envoy"}, "only peers-overload")
 }

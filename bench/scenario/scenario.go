@@ -34,9 +34,8 @@ type Scenario struct {
 // Scenarios returns all scenarios in the recommended reading order.
 func Scenarios() []*Scenario {
 	return []*Scenario{
-		singleScenario(), throughputConfirm(), oneTouch(), throughputExpress(), wholeDay(), statusFlood(), signInStorm(), busyMachine(), overload(),
-		coreWeather(), singlesDay2010(), waitingRoom(), fairLine(), bookLater(), identityProvider(), soak(), replicated(), pageViews(), failover(), rolling(),
-		scaleOut(), campaign(), generatorScenario(),
+		singleScenario(), oneTouch(), throughputExpress(), wholeDay(), overload(), singlesDay2010(), fairLine(), bookLater(), identityProvider(),
+		failover(), rolling(), scaleOut(),
 	}
 }
 
@@ -60,7 +59,6 @@ type Bank struct {
 	CoreSeats    int    // 0: they follow from CoreCapacity
 	CoreFixed    bool
 	Line         bool // new customers wait in a line if more come than can be served
-	NoCache      bool // the nodes have no session cache
 	// RecommendedWebhooks is as in Options.
 	RecommendedWebhooks bool
 	CoreSync            bool
@@ -74,7 +72,6 @@ type Bank struct {
 	WorkerSignIns float64  // passwords that a worker can check per second; 0: no limit but the machine's
 	Balancer      string   // in front of a cluster's nodes: own or haproxy
 	Front         []string // command of a process between customers and a bank of one process; empty: none
-	Afar          bool     // provide Target.Afar
 	Passkeys      bool     // customers reach the bank under a host name, which passkeys need; provide Target.Gateway
 	Mandates      bool     // provide Target.Gateway
 	Messages      bool     // every payment needs a code by message; provide Target.Gateway
@@ -89,11 +86,7 @@ type Bank struct {
 	// NodePercents makes a cluster of one coordinator and standby workers, and gives each this percentage of a processor.
 	NodePercents []int
 	Nginx        string // as in Options, with NodePercents
-	// The payments per second that an operator states for the core and, for a cluster, --scale-auto and --campaign-lead
-	// of the coordinators. Zero: not set.
-	CoreCapacity int
-	ScaleAuto    string
-	CampaignLead time.Duration
+	CoreCapacity int    // payments a second, as an operator states them; 0: not stated
 	// ProviderCapacity, in sign-ins a second, gives a bank of one process the simulated identity provider, and provides
 	// Target.SetProviderCapacity and Target.Bottleneck. ProviderStated says whether an operator states it in the policy.
 	ProviderCapacity int
@@ -109,9 +102,6 @@ type Rig interface {
 	// Raise starts a bank, its core and a hello world server in separate processes, and stops those of the previous
 	// calls unless b.Beside is set.
 	Raise(ctx context.Context, b Bank) (*Target, error)
-	// BareRaft stops the current bank and commits entries of the given size to a group of three bare Raft nodes,
-	// inFlight at a time. It returns the rate per second.
-	BareRaft(ctx context.Context, bytes, inFlight int, during time.Duration) (float64, error)
 	// Alive returns an error if one of the processes has ended.
 	Alive() error
 	// Generators returns the processes that generate load.
@@ -156,13 +146,12 @@ type Options struct {
 	CoreSync    bool    // the core syncs its disk before it answers
 	Line        bool    // new customers wait in a line; the default of overload, unless NoLine is set
 	NoLine      bool
-	Waiting     int       // people in the line of waiting-room
-	Multiples   []float64 // of the core's peak, for overload and core-weather
-	Arms        []string  // for overload and core-weather: report.ArmOn, report.ArmOff, and names of Fronts
-	Fronts      []Front   // for overload and core-weather
-	Habits      string    // of customers in overload and core-weather: patient or impatient
+	Multiples   []float64 // of the core's peak, for overload
+	Arms        []string  // for overload and singles-day-2010: report.ArmOn, report.ArmOff, and names of Fronts
+	Fronts      []Front   // for the scenarios that have Arms
+	Habits      string    // of customers in overload: patient or impatient
 	PagesOnly   bool      // for the bottleneck passwords: no TLS, and none of the pages' resources
-	RealHashes  bool      // for overload and core-weather: passwords are checked with the product's hashes
+	RealHashes  bool      // for overload: passwords are checked with the product's hashes
 	Pace        float64   // factor on customers' thinking times
 	Cold        bool      // for overload: each load meets a bank that has just started
 	Human       bool      // for overload: customers take six seconds for each page, and the defaults are those of humanPace
@@ -216,7 +205,6 @@ const (
 	KillsMax     = 1000
 	RateMax      = 10_000
 	DownMax      = 60
-	WaitingMax   = 5_000_000
 	SettleMax    = 600
 	DebitsMin    = 100
 	DebitsMax    = 50_000_000 // the references of the simulated core
@@ -254,7 +242,6 @@ func (o Options) over(under Options) Options {
 	whole(&o.Workers, under.Workers)
 	whole(&o.Kills, under.Kills)
 	whole(&o.Debits, under.Debits)
-	whole(&o.Waiting, under.Waiting)
 	whole(&o.WorkersAfter, under.WorkersAfter)
 	number(&o.WorkerSignIns, under.WorkerSignIns)
 	number(&o.Settle, under.Settle)
@@ -349,8 +336,6 @@ func (o *Options) Check() error {
 		return fmt.Errorf("scenario: a share of %v pays by mandate; it must be at least 0 and below 1", o.MandateShare)
 	case o.Debits != 0 && (o.Debits < DebitsMin || o.Debits > DebitsMax):
 		return fmt.Errorf("scenario: %d debits; %d to %d are possible", o.Debits, DebitsMin, DebitsMax)
-	case o.Waiting < 0 || o.Waiting > WaitingMax:
-		return fmt.Errorf("scenario: %d people in the line; up to %d are possible", o.Waiting, WaitingMax)
 	case o.NoWebhooks && o.RecommendedWebhooks:
 		return errors.New("scenario: --no-webhooks and --recommended-webhooks exclude each other; give one of them")
 	case o.WebhookDelay < 0 || o.WebhookDelay > WebhookDelayMax:
@@ -419,7 +404,7 @@ func (s *Scenario) Run(ctx context.Context, rig Rig, o Options, progress Progres
 	b := &bench{Options: o, Progress: progress, rig: rig}
 	b.result = &report.Result{
 		Version: report.Version, Scenario: s.Name, Started: time.Now().UTC(), Seed: o.Seed, Generators: rig.Generators().Number(),
-		Headlines: []report.Headline{}, Phases: []report.Phase{}, Samples: []report.Sample{}, Profiles: []report.Profile{}, Audits: []report.Audited{},
+		Headlines: []report.Headline{}, Phases: []report.Phase{}, Profiles: []report.Profile{}, Audits: []report.Audited{},
 		Void: []string{}, Failures: []string{}, Notes: []string{}, LeftOut: []string{},
 	}
 	if err := s.run(ctx, b); err != nil {

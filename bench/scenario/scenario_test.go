@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"math"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -86,6 +88,23 @@ func TestDefaultOptionsOfScenariosAreValid(t *testing.T) {
 	}
 }
 
+// A benchmark whose method nobody can look up yields no figure that can be quoted.
+func TestEveryScenarioHasASectionInTheReadme(t *testing.T) {
+	readme, err := os.ReadFile("../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var described []string
+	for _, heading := range regexp.MustCompile(`(?m)^### (.+)$`).FindAllSubmatch(readme, -1) {
+		described = append(described, strings.Split(string(heading[1]), " and ")...)
+	}
+	for _, s := range append(Scenarios(), PeerScenarios()...) {
+		if !slices.Contains(described, s.Name) {
+			t.Errorf("bench/README.md has no section \"### %s\"; describe the scenario there, or delete it", s.Name)
+		}
+	}
+}
+
 // recorded is a rig without banks. It records the jobs that it is given.
 type recorded struct {
 	Rig
@@ -119,8 +138,8 @@ func TestTheSameSeedGivesTheSameJobs(t *testing.T) {
 	jobs := func(seed uint64) []people.Job {
 		b, r := recording(seed, 10_000)
 		for range 3 {
-			_, err := b.together(t.Context(), []report.Phase{{Name: "confirm"}, {Name: "status"}}, []people.Job{
-				{Kind: people.Confirm, Curve: load.Constant(100), Measure: 5 * time.Second}, {Kind: people.Status, Curve: load.Constant(1000), Measure: 5 * time.Second},
+			_, err := b.together(t.Context(), []report.Phase{{Name: "confirm"}, {Name: "debit"}}, []people.Job{
+				{Kind: people.Confirm, Curve: load.Constant(100), Measure: 5 * time.Second}, {Kind: people.Debit, Curve: load.Constant(1000), Measure: 5 * time.Second},
 			})
 			if err != nil {
 				t.Fatal(err)
@@ -179,12 +198,5 @@ func TestPhaseDescribesItsJob(t *testing.T) {
 	r.err = errors.New("broken")
 	if _, err := b.alone(t.Context(), report.Phase{Name: "again"}, job); !errors.Is(err, r.err) {
 		t.Errorf("an error of the generators is lost: %v", err)
-	}
-}
-
-func TestRateIsReadFromTheOutputOfWrk(t *testing.T) {
-	m := rateOf.FindSubmatch([]byte("Running 1s test @ http://127.0.0.1:1/\n  2 threads and 16 connections\nRequests/sec: 123456.78\nTransfer/sec:     10.1MB\n"))
-	if m == nil || string(m[1]) != "123456.78" {
-		t.Errorf("%q", m)
 	}
 }

@@ -37,9 +37,6 @@ type Target struct {
 	ImportMandates func(ctx context.Context) ([]string, error)
 	// Processes are the ids of processes whose processor time is reported, by name, such as bank, core and generator.
 	Processes map[string]int
-	// Afar generates load in place of clients on other machines. It only uses processor time that no other process
-	// wants.
-	Afar Generators
 	// Cluster controls the nodes of a bank with several nodes, which are not in Processes. Nil: the bank is one
 	// process.
 	Cluster Cluster

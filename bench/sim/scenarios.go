@@ -175,7 +175,7 @@ func ripples(length time.Duration) (all []Weather) {
 	return all
 }
 
-// weather is the timeline of the live benchmark "core-weather", in virtual time.
+// weather has a core that slows down, stops and answers late, and then two surges of the load.
 func weather() Scenario {
 	at := func(seconds int) time.Duration { return time.Duration(seconds) * time.Second }
 	return Scenario{

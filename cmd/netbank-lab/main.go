@@ -78,7 +78,6 @@ type program struct {
 	Bank     labBank            `cmd:"" help:"Run a bank with options that only the lab allows." hidden:""`
 	Generate benchmark.Generate `cmd:"" help:"Generate a part of a load." hidden:""`
 	Hello    benchmark.Hello    `cmd:"" help:"Run the minimal HTTP server that bench uses for comparison." hidden:""`
-	RawRaft  benchmark.RawRaft  `cmd:"" help:"Run a node of the plain Raft group that bench uses for comparison." hidden:""`
 	Derive   labDerive          `cmd:"" help:"Hash passwords for the bank that started this process." hidden:""`
 }
 

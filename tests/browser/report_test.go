@@ -68,9 +68,6 @@ func collapsed() *report.Result {
 		Name: "create", What: "payments created", Server: "bank", Loop: "closed", Unit: "payments", Offered: 9, Completed: 9, InSLO: 9, PerSecond: 30_000, Seconds: 1, Latency: quantiles(1e6),
 		Baseline: &report.Baseline{Name: "hello", Before: 99_000, After: 101_000, PerSecond: 100_000, Ratio: .3, CPURatio: .35},
 	})
-	for i := range 60 {
-		r.Samples = append(r.Samples, report.Sample{Second: float64(5 * i), ResidentMB: 200 + int64(i%7), Goroutines: 500, Files: 1200})
-	}
 	return r
 }
 

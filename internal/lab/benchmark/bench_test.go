@@ -163,43 +163,6 @@ func TestBookLaterSendsTheSameSaleToABankBehindHAProxy(t *testing.T) {
 	}
 }
 
-// A notice is granted, its workers are taken back, and both banks are audited. How soon anything happens is not looked at.
-func TestCampaignMeasuresAnAnnouncedSaleAndAnUnannouncedOne(t *testing.T) {
-	onlyInLongRuns(t)
-	r := measured(t, "campaign", "--seconds", "1", "--settle", "1", "--rate", "20", "--customers", "400", "--connections", "64")
-	for _, name := range []string{"sale-announced", "sale-unannounced"} {
-		if p := r.Phase(name); p == nil || p.Offered == 0 || p.Offered != r.Phase("sale-announced").Offered {
-			t.Fatalf("%s: %+v", name, p)
-		}
-	}
-	granted := func(h report.Headline) bool { return strings.Contains(h.Text, "20 payments asked, 20 granted") }
-	if !slices.ContainsFunc(r.Headlines, granted) || len(r.Audits) != 2 {
-		t.Errorf("headlines %+v, audits %+v", r.Headlines, r.Audits)
-	}
-	for _, a := range r.Audits {
-		if a.Report.Payments == 0 || a.Report.Debited != a.Report.Settled || a.Report.FindingsCount != 0 {
-			t.Errorf("audit of %s: %+v", a.Of, a.Report)
-		}
-	}
-}
-
-// The same confirmations at one node and at three, and bare Raft with the entries that the three wrote.
-func TestReplicatedMeasuresThreeBanks(t *testing.T) {
-	onlyInLongRuns(t)
-	r := measured(t, "replicated", "--seconds", "0.5", "--customers", "1500", "--connections", "32")
-	for _, name := range []string{"confirm-one-node", "confirm-3-coordinators"} {
-		if p := r.Phase(name); p == nil || p.Completed == 0 || p.Failed > 0 {
-			t.Errorf("phase %s: %+v", name, p)
-		}
-	}
-	if len(r.Headlines) != 2 || r.Headlines[1].Baseline <= 0 {
-		t.Errorf("headlines %+v", r.Headlines)
-	}
-	if len(r.Audits) != 2 || len(r.Profiles) == 0 {
-		t.Errorf("%d audits, %d profiles", len(r.Audits), len(r.Profiles))
-	}
-}
-
 // Mandates are imported, and debited at one node and at three. The three have an archive and the bank's limits.
 func TestThroughputExpressMeasuresDebitsBesideAHelloWorld(t *testing.T) {
 	f := func(nodes string, phases ...string) *report.Result {
@@ -301,37 +264,21 @@ func TestSingleMeasuresARealBank(t *testing.T) {
 	}
 }
 
-// The scenarios beside single, with the real programs and two processes that share the load. What is looked at is what
-// was counted, never how fast it was.
-func TestScenariosMeasureARealBank(t *testing.T) {
+// Two processes share the load. What is looked at is what was counted, never how fast it was.
+func TestOneTouchMeasuresARealBank(t *testing.T) {
 	onlyInLongRuns(t)
-	f := func(phases []string, args ...string) *report.Result {
-		t.Helper()
-		r := measured(t, append(args, "--generators", "2", "--connections", "16")...)
-		for _, name := range phases {
-			if p := r.Phase(name); p == nil || p.Completed == 0 || p.Failed > 0 {
-				t.Errorf("%v: phase %s: %+v", args, name, p)
-			}
+	r := measured(t, "one-touch", "--seconds", "1", "--customers", "400", "--generators", "2", "--connections", "16")
+	for _, name := range []string{"password", "passkey"} {
+		if p := r.Phase(name); p == nil || p.Completed == 0 || p.Failed > 0 {
+			t.Errorf("phase %s: %+v", name, p)
 		}
-		if a := r.Audit; a == nil || a.Settled == 0 || a.Debited != a.Settled || a.FindingsCount != 0 {
-			t.Errorf("%v: audit %+v", args, a)
-		}
-		if r.Generators != 2 || len(r.Headlines) == 0 || r.Asked == "" {
-			t.Errorf("%v: %d generators, headlines %v, asked %q", args, r.Generators, r.Headlines, r.Asked)
-		}
-		return r
 	}
-	f([]string{"password", "passkey"}, "one-touch", "--seconds", "1", "--customers", "400")
-	f([]string{"returning", "flow", "flow-open"}, "throughput-confirm", "--seconds", "2", "--customers", "40000", "--pace", "0.01", "--open-share", "0.2")
-	f([]string{"confirm-quiet", "confirm-elsewhere", "status-elsewhere", "confirm-flood", "status-flood", "status-few-flood"}, "status-flood", "--seconds", "0.3", "--customers", "3000")
-	storm := f([]string{"confirm-quiet-before", "confirm-storm", "confirm-quiet-after"}, "sign-in-storm", "--seconds", "0.5", "--customers", "8000")
-	// On a busy machine those who came in the warm-up hold all places for as long as is measured. Then only they get
-	// in, and the headline counts them.
-	gotIn := func(h report.Headline) bool { return h.Name == "sign-ins in the storm" && h.Value > 0 }
-	if p := storm.Phase("sign-in-storm"); p == nil || p.Completed+p.Refused == 0 || p.Failed > 0 || !slices.ContainsFunc(storm.Headlines, gotIn) {
-		t.Errorf("sign-ins of the storm: %+v, headlines %+v", p, storm.Headlines)
+	if a := r.Audit; a == nil || a.Settled == 0 || a.Debited != a.Settled || a.FindingsCount != 0 {
+		t.Errorf("audit %+v", a)
 	}
-	f([]string{"ceiling", "soak-1"}, "soak", "--seconds", "1", "--customers", "12000", "--pace", "0.01")
+	if r.Generators != 2 || len(r.Headlines) == 0 || r.Asked == "" {
+		t.Errorf("%d generators, headlines %v, asked %q", r.Generators, r.Headlines, r.Asked)
+	}
 }
 
 // With admission control no more is inside the core than there are seats; without, more.
@@ -430,28 +377,6 @@ func TestOverloadMeasuresWhatStandsBeforeTheBank(t *testing.T) {
 	}
 	if a := r.Audits[0].Report; a.FindingsCount != 0 || a.Debited != a.Settled || a.Settled == 0 {
 		t.Errorf("audit: %+v", a)
-	}
-}
-
-// The core slows down, stands still and is far away under the load, with the real programs. What is looked at is the
-// audit, and that the weather came.
-func TestCoreWeatherMeasuresABankThatIsAudited(t *testing.T) {
-	onlyInLongRuns(t)
-	r := measured(t, "core-weather", "--admission", "on", "--seconds", "1", "--customers", "6000", "--pace", "0.01")
-	on := r.Phase("core-weather-on")
-	if on == nil || on.InSLO == 0 || on.Refused == 0 || len(r.Audits) != 1 {
-		t.Fatalf("phase %+v, audits %v", on, r.Audits)
-	}
-	if a := r.Audits[0].Report; a == nil || a.FindingsCount != 0 || a.Debited != a.Settled || a.Settled == 0 {
-		t.Errorf("audit: %+v", a)
-	}
-}
-
-func TestTheGeneratorMeasuresItself(t *testing.T) {
-	onlyInLongRuns(t)
-	r := measured(t, "generator", "--seconds", "0.3")
-	if p := r.Phase("generator-16-1"); p == nil || p.Completed == 0 || p.Failed > 0 {
-		t.Errorf("%+v", p)
 	}
 }
 

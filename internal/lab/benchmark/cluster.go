@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -233,44 +231,4 @@ func (c *cluster) Used() map[string]machine.Process {
 		all[name] = p
 	}
 	return all
-}
-
-// bareNodes is the number of nodes in a plain Raft group.
-const bareNodes = 3
-
-// BareRaft measures commits through a group of plain Raft nodes, which replaces the bank that was running.
-func (r *rig) BareRaft(ctx context.Context, entryBytes, inFlight int, during time.Duration) (float64, error) {
-	r.lower()
-	defer r.lower()
-	reserved, err := r.reserve(2 * bareNodes)
-	if err != nil {
-		return 0, err
-	}
-	peers, admins := reserved.Addrs[:bareNodes], reserved.Addrs[bareNodes:]
-	for i, addr := range peers {
-		name := fmt.Sprintf("raft-%d", i+1)
-		err := r.runLab(ctx, r.dir, name, "http://"+admins[i]+"/",
-			"raw-raft", "--dir", filepath.Join(r.dir, name), "--addr", addr, "--peers", strings.Join(peers, ","), "--admin", admins[i])
-		if err != nil {
-			return 0, err
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, clusterWait+during)
-	defer cancel()
-	var leader harness.Client
-	err = harness.Poll(ctx, func() (bool, error) {
-		return slices.ContainsFunc(admins, func(admin string) bool {
-			leader.URL = "http://" + admin
-			return leader.Get(ctx, "/leader", nil) == nil
-		}), nil
-	})
-	if err != nil {
-		return 0, errors.Join(r.Alive(), fmt.Errorf("benchmark: no bare Raft node leads: %w", err))
-	}
-	var done rawDone
-	err = leader.Call(ctx, http.MethodPost, fmt.Sprintf("/load?bytes=%d&inFlight=%d&ms=%d", entryBytes, inFlight, during.Milliseconds()), nil, &done)
-	if err != nil || done.Seconds <= 0 {
-		return 0, errors.Join(r.Alive(), err)
-	}
-	return float64(done.Entries) / done.Seconds, nil
 }

@@ -3,7 +3,6 @@ package benchmark
 import (
 	"reflect"
 	"testing"
-	"time"
 
 	"netbank/bench/scenario"
 	"netbank/internal/cli"
@@ -36,7 +35,7 @@ func TestClusterGetsEverySettingOfItsBank(t *testing.T) {
 	f(scenario.Bank{Nodes: 3, PasswordHash: "standard"})
 	f(scenario.Bank{
 		Nodes: 5, Workers: 2, PasswordHash: "cheap", Customers: 7, CoreModel: "fixed:15ms", CoreSeats: 9, CoreFixed: true, CoreSync: true, Line: true,
-		AdmissionOff: true, Balancer: "haproxy", WorkersFirst: true, WorkerSignIns: 1.5, Tiers: true, ScaleAuto: "min=1,max=8", CampaignLead: time.Minute,
-		NoCache: true, CustomerTLS: true, RecommendedWebhooks: true, Passkeys: true, Messages: true,
+		AdmissionOff: true, Balancer: "haproxy", WorkersFirst: true, WorkerSignIns: 1.5, Tiers: true,
+		CustomerTLS: true, RecommendedWebhooks: true, Passkeys: true, Messages: true,
 	})
 }

@@ -35,16 +35,15 @@ type Command struct {
 	Customers     int           `help:"Number of demo customers; in throughput-express and whole-day, each has one mandate. 0: as defined by the scenario."`
 	Debits        int           `help:"Number of debits. 0: 12.61 million." group:"whole-day:"`
 	Generators    int           `help:"Number of processes that generate the load." default:"1"`
-	OpenShare     float64       `help:"Load of the open-loop phase, as a share of the highest throughput. 0: 0.6." group:"single, throughput-confirm:"`
-	Admission     string        `help:"Run with admission control on, off, or both in turn; neither if only --front is measured. At human pace, both means on alone." enum:"both,on,off,neither" default:"both" group:"overload, peers-overload, core-weather, singles-day-2010:"`
-	Front         []string      `help:"Also measure another limiter, NAME=PROGRAM ARGUMENTS. The program is started with --listen ADDRESS --bank ADDRESS in front of a bank without admission control. Can be repeated." sep:"none" group:"overload, peers-overload, core-weather, singles-day-2010:" placeholder:"NAME=COMMAND"`
-	Multiples     []float64     `help:"Load as multiples of the core's highest throughput; core-weather takes one." group:"overload, peers-overload, core-weather:"`
-	Habits        string        `help:"Patient or impatient customers." enum:"patient,impatient," default:"" group:"overload, peers-overload, core-weather, singles-day-2010:"`
-	NoLine        bool          `help:"Refuse new customers when too many come, instead of letting them wait in line." group:"overload, peers-overload, singles-day-2010, soak, campaign:"`
-	Waiting       int           `help:"Customers waiting in line. 0: as defined by the scenario." group:"waiting-room:"`
+	OpenShare     float64       `help:"Load of the open-loop phase, as a share of the highest throughput. 0: 0.6." group:"single:"`
+	Admission     string        `help:"Run with admission control on, off, or both in turn; neither if only --front is measured. At human pace, both means on alone." enum:"both,on,off,neither" default:"both" group:"overload, peers-overload, singles-day-2010:"`
+	Front         []string      `help:"Also measure another limiter, NAME=PROGRAM ARGUMENTS. The program is started with --listen ADDRESS --bank ADDRESS in front of a bank without admission control. Can be repeated." sep:"none" group:"overload, peers-overload, singles-day-2010:" placeholder:"NAME=COMMAND"`
+	Multiples     []float64     `help:"Load as multiples of the core's highest throughput." group:"overload, peers-overload:"`
+	Habits        string        `help:"Patient or impatient customers." enum:"patient,impatient," default:"" group:"overload, peers-overload, singles-day-2010:"`
+	NoLine        bool          `help:"Refuse new customers when too many come, instead of letting them wait in line." group:"overload, peers-overload, singles-day-2010:"`
 	MandateShare  *float64      `help:"Share of the customers who pay by mandate, at least 0 and below 1. Default: 0.2." group:"singles-day-2010:"`
 	PagesOnly     bool          `help:"With --bottleneck passwords: fetch only the pages, without TLS, instead of all that a browser fetches." group:"overload:"`
-	RealHashes    bool          `help:"Check passwords with the product's hashes instead of cheap ones." group:"overload, peers-overload, core-weather, singles-day-2010:"`
+	RealHashes    bool          `help:"Check passwords with the product's hashes instead of cheap ones." group:"overload, peers-overload, singles-day-2010:"`
 	Pace          float64       `help:"Multiply the time that customers need for reading and typing by this. 0: as defined by the scenario."`
 	Cold          bool          `help:"Offer each load to a bank that has just started, and not after calm traffic." group:"overload, peers-overload:"`
 	Human         bool          `help:"Customers take six seconds for each of three pages, as they do without --fast, --pace and --short. Unless --core is given, overload then offers 2, 5 and 10 times the peak to a core of 10 payments a second." group:"overload, peers-overload:"`
@@ -58,16 +57,16 @@ type Command struct {
 	CoreSync      bool          `help:"Let the core write to disk before it answers. Without this flag only the bank uses the disk."`
 	CoreSeats     int           `help:"Ceiling on the number of seats. A seat is one call to the core at a time. 0: as defined by the scenario."`
 	CoreFixed     bool          `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
-	Nodes         int           `help:"Number of coordinators: 1, 3 or 5. 0: as defined by the scenario." group:"throughput-express, whole-day, replicated, page-views, failover, rolling, scale-out, campaign:"`
-	Workers       int           `help:"Number of workers. 0: as defined by the scenario." group:"throughput-express, whole-day, replicated, page-views, failover, rolling, scale-out, campaign:"`
+	Nodes         int           `help:"Number of coordinators: 1, 3 or 5. 0: as defined by the scenario." group:"throughput-express, whole-day, failover, rolling, scale-out:"`
+	Workers       int           `help:"Number of workers. 0: as defined by the scenario." group:"throughput-express, whole-day, failover, rolling, scale-out:"`
 	Kills         int           `help:"Number of leaders to kill, one every --seconds. 0: 20." group:"failover:"`
-	WorkersAfter  int           `help:"Number of workers after scaling out; in campaign, the most that automatic expansion runs. 0: 5." group:"scale-out, campaign:"`
-	WorkerSignIns float64       `help:"Passwords that each worker can check per second. 0: 15." group:"scale-out, campaign:"`
-	Settle        float64       `help:"In scale-out, seconds to wait after each command before sign-ins are counted. 0: 6, the time that balancers need to use new workers fully. In campaign, seconds by which workers are started ahead. 0: 12. In expansion, seconds after the start and after the command until payments are counted. 0: 20." group:"scale-out, campaign, expansion:"`
+	WorkersAfter  int           `help:"Number of workers after scaling out. 0: 5." group:"scale-out:"`
+	WorkerSignIns float64       `help:"Passwords that each worker can check per second. 0: 15." group:"scale-out:"`
+	Settle        float64       `help:"In scale-out, seconds to wait after each command before sign-ins are counted. 0: 6, the time that balancers need to use new workers fully. In expansion, seconds after the start and after the command until payments are counted. 0: 20." group:"scale-out, expansion:"`
 	KillLeader    bool          `help:"Kill the leader as soon as the request for more workers is recorded." group:"scale-out:"`
-	Balancer      string        `help:"Balancer in front of the nodes: own (part of the lab) or haproxy (must be installed). In overload it is for --bottleneck passwords." enum:"own,haproxy," default:"" group:"scale-out, campaign, overload:"`
+	Balancer      string        `help:"Balancer in front of the nodes: own (part of the lab) or haproxy (must be installed). In overload it is for --bottleneck passwords." enum:"own,haproxy," default:"" group:"scale-out, overload:"`
 	Nginx         string        `help:"Let nginx balance the customers instead of HAProxy, by the upstream block of this file, such as deploy/nginx/customers.conf." group:"expansion:" placeholder:"FILE"`
-	Rate          float64       `help:"Customers per second; in campaign, those during the sale; in overload, those of a --bottleneck, instead of --multiples. 0: as defined by the scenario." group:"failover, rolling, scale-out, campaign, overload, expansion:"`
+	Rate          float64       `help:"Customers per second; in overload, those of a --bottleneck, instead of --multiples. 0: as defined by the scenario." group:"failover, rolling, scale-out, overload, expansion:"`
 	Down          float64       `help:"Seconds until a killed node is restarted. 0: as defined by the scenario." group:"failover, scale-out:"`
 	WebhookDelay  time.Duration `help:"How long the partner takes to answer a webhook. 0: 20ms."`
 	NoWebhooks    bool          `help:"Create redirect payments without a notification address."`
@@ -173,7 +172,7 @@ func (c *Command) options() (scenario.Options, error) {
 	o := scenario.Options{
 		Seconds: c.Seconds, Connections: c.Connections, Customers: c.Customers, Seed: c.Seed, OpenShare: c.OpenShare, CoreModel: c.CoreModel, CoreSeats: c.CoreSeats, CoreFixed: c.CoreFixed,
 		CoreSync: c.CoreSync, Multiples: c.Multiples, Habits: c.Habits, RealHashes: c.RealHashes, PagesOnly: c.PagesOnly, Pace: c.Pace,
-		Cold: c.Cold, Human: c.Human, CoreSpeed: c.CoreSpeed, NoLine: c.NoLine, Waiting: c.Waiting, WebhookDelay: c.WebhookDelay, NoWebhooks: c.NoWebhooks,
+		Cold: c.Cold, Human: c.Human, CoreSpeed: c.CoreSpeed, NoLine: c.NoLine, WebhookDelay: c.WebhookDelay, NoWebhooks: c.NoWebhooks,
 		RecommendedWebhooks: c.RecommendedWebhooks, Bottleneck: c.Bottleneck,
 		Nodes: c.Nodes, Workers: c.Workers, Debits: c.Debits, Kills: c.Kills, Rate: c.Rate, Down: c.Down,
 		WorkersAfter: c.WorkersAfter, WorkerSignIns: c.WorkerSignIns, Settle: c.Settle, KillLeader: c.KillLeader, Balancer: c.Balancer, Nginx: c.Nginx,
@@ -378,7 +377,6 @@ func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 	addIf(o.Only != "", "--arm %s", o.Only)
 	addIf(s.Defaults.MandateShare > 0, "--mandate-share %v", o.MandateShare)
 	addIf(o.Debits > 0, "--debits %d", o.Debits)
-	addIf(o.Waiting > 0, "--waiting %d", o.Waiting)
 	addIf(o.Nodes > 1 || o.Workers > 0, "--nodes %d --workers %d", o.Nodes, o.Workers)
 	addIf(o.Kills > 0, "--kills %d --down %v", o.Kills, o.Down)
 	addIf(o.WorkersAfter > 0, "--workers-after %d --worker-sign-ins %v --settle %v --balancer %s --down %v",

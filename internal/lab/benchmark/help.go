@@ -18,7 +18,6 @@ var examples = map[string][]string{
 		"--core flat --slowdown --debit-load 0.3",
 		"--fast --admission off --multiples 2 --seconds 30",
 		"--fast --no-line --admission on --multiples 2,5",
-		"--admission neither --front 'gradient2=bin/peers live --limiter Gradient2'",
 	},
 	"peers-overload": {"--core postgres"},
 	"failover":       {"--nodes 3 --workers 2 --kills 20 --rate 100"},

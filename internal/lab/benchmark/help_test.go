@@ -80,6 +80,6 @@ func TestHelp_LeavesOutTheFlagsOfOtherScenarios(t *testing.T) {
 		}
 	}
 	f("")
-	f("  --waiting", "waiting-room")
+	f("  --open-share", "single")
 	f("  --nodes  --workers  --kills  --rate  --down", "failover")
 }

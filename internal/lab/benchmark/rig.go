@@ -27,14 +27,13 @@ import (
 // rig starts banks, each with its core and a minimal HTTP server for comparison, and the processes that generate the
 // load.
 type rig struct {
-	dir         string             // of all data; each bank has a folder of its own in it
-	hashKinds   []string           // the password hashes of each bank
-	processes   []*harness.Process // of the running bank, in the order of their start
-	ports       []*ports.Block     // of the same
-	cgroups     []*cgroup          // of the same
-	env         []string           // of the same; nil: that of this process
-	generators  *generator.Processes
-	lowPriority *generator.Processes // Target.Afar of the running bank, if it asks for one
+	dir        string             // of all data; each bank has a folder of its own in it
+	hashKinds  []string           // the password hashes of each bank
+	processes  []*harness.Process // of the running bank, in the order of their start
+	ports      []*ports.Block     // of the same
+	cgroups    []*cgroup          // of the same
+	env        []string           // of the same; nil: that of this process
+	generators *generator.Processes
 
 	peers        map[string]string // their programs, by name
 	processors   []int             // that this process could use at its start
@@ -53,13 +52,13 @@ func newRig(dir string, generators int) (*rig, error) {
 }
 
 // generate starts further processes that generate load.
-func generate(n int, args ...string) (*generator.Processes, error) {
+func generate(n int) (*generator.Processes, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("benchmark: %w", err)
 	}
 	return generator.Start(n, func() *exec.Cmd {
-		cmd := exec.Command(self, append([]string{"generate"}, args...)...)
+		cmd := exec.Command(self, "generate")
 		cmd.Stderr, cmd.SysProcAttr = os.Stderr, harness.ChildAttributes()
 		return cmd
 	})
@@ -86,10 +85,6 @@ func (r *rig) lower() {
 	r.processes, r.ports = nil, nil
 	r.cgroups = nil
 	r.env = nil
-	if r.lowPriority != nil {
-		r.lowPriority.Close()
-		r.lowPriority = nil
-	}
 }
 
 // reserve reserves consecutive ports until the bank is stopped.
@@ -170,12 +165,6 @@ func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, e
 			t.Processes[fmt.Sprintf("generator-%d", i+1)] = pid
 		}
 	}
-	if b.Afar {
-		if r.lowPriority, err = generate(1, "--yield"); err != nil {
-			return nil, err
-		}
-		t.Afar, t.Processes["generator-afar"] = r.lowPriority, r.lowPriority.PIDs()[0]
-	}
 	return t, nil
 }
 
@@ -198,8 +187,8 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 		CoreAddr: addrs[5], CoreAdmin: addrs[6], ControlAddr: addrs[7], CoreModel: b.CoreModel, CoreSeats: b.CoreSeats, CoreFixed: b.CoreFixed, NoLine: !b.Line, Customers: b.Customers,
 		PasswordHash: b.PasswordHash, Admission: "on", Nodes: max(b.Nodes, 1), Workers: b.Workers, NoPhone: true, CoreNoSync: !b.CoreSync,
 		Balancer: cmp.Or(b.Balancer, "own"), WorkersFirst: b.WorkersFirst, WorkerSignIns: b.WorkerSignIns, TOTPMax: lab.TOTPMaxForLoads, Tiers: b.Tiers,
-		ScaleAuto: b.ScaleAuto, CampaignLead: b.CampaignLead, NoCache: b.NoCache, RecommendedWebhooks: b.RecommendedWebhooks,
-		Core: "simulated", CustomerTLS: b.CustomerTLS,
+		RecommendedWebhooks: b.RecommendedWebhooks,
+		Core:                "simulated", CustomerTLS: b.CustomerTLS,
 		Hospital: b.OtherPartner, IdlePartners: b.IdlePartners, SignIn: lab.SignInPassword, BookLater: b.BookLater,
 	}
 	if lab.MeasuresInitSettings() {
@@ -356,16 +345,9 @@ func (r *rig) kinds(o scenario.Options, generators int) []string {
 }
 
 // Generate is the hidden command of a process that generates a part of the load.
-type Generate struct {
-	Yield bool `help:"Take only the processor time that no other process wants."`
-}
+type Generate struct{}
 
 // Run executes the jobs from standard input.
-func (g Generate) Run() error {
-	if g.Yield {
-		if err := generator.Yield(); err != nil {
-			return err
-		}
-	}
+func (Generate) Run() error {
 	return generator.Serve(context.Background(), os.Stdin, os.Stdout)
 }
