@@ -39,7 +39,7 @@ jobs:
       options: --init --shm-size 1g
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       # The checkout belongs to another user than the container's, so git would refuse to tell Go the commit.
