@@ -115,7 +115,7 @@ test-long: ## test-all with upgrades from all releases, the longest tests under 
 	@seed=$$((RANDOM + 1)); echo "TEST_SEED=$$seed"; \
 	$(MAKE) --no-print-directory test-all UPGRADE_FROM='$(RELEASES)' SWEEP= RAPID_CHECKS=400 RAPID_SEED=$$seed NETBANK_SEED=$$seed
 
-test-systemd: build bin/netbank_0.4.0.deb ## install, break, upgrade and remove a bank on machines with a real systemd; needs root, and installs what else it needs
+test-systemd: build bin/netbank_0.7.0.deb ## install, break, upgrade and remove a bank on machines with a real systemd; needs root, and installs what else it needs
 	.ci/needs-systemd
 	$(call tier,systemd) -v -timeout 40m
 
@@ -124,8 +124,8 @@ test-kubernetes: build ## follow the page on Kubernetes under a real kubelet, an
 	$(call tier,kubernetes) -v -timeout 40m
 
 # The release's fixtures lack the files of its package, so this needs git's history.
-bin/netbank_0.4.0.deb: | build
-	set -eo pipefail; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive b59cf95a | tar -x -C "$$source"; \
+bin/netbank_0.7.0.deb: | build
+	set -eo pipefail; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive 61ad8071 | tar -x -C "$$source"; \
 	GO=$(GO) "$$source/deploy/package/dist" $$($(GO) env GOARCH); mv "$$source"/dist/*.deb $@
 
 needs: ## install what `make test-all` needs besides Go

@@ -2,7 +2,6 @@ package setup
 
 import (
 	"io"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -55,33 +54,4 @@ func TestVirtualIP_IsRefusedWhereItCannotWork(t *testing.T) {
 	f(threeHosts+" --virtual-ip=10.0.0.9", "two or more")
 	f("--hosts=10.0.0.1 --balancer=10.0.0.11,10.0.0.11 --virtual-ip=10.0.0.10", "two or more")
 	f("--balancer=127.0.0.1,127.0.0.2 --virtual-ip=10.0.0.10", "loopback")
-}
-
-func TestUpgradeLimitsSharedPollsInAnEarlierHAProxyFile_AndKeepsItsEdits(t *testing.T) {
-	b := newBankFolder(t, threeHosts)
-	f := func(before, want, printed string) {
-		t.Helper()
-		b.save(haproxyFile, before)
-		b.run("--upgrade")
-		b.has("printed", printed)
-		if got := string(b.files[haproxyFile]); got != want {
-			t.Errorf("haproxy.cfg has become:\n%s", got)
-		}
-	}
-	released := func(version string) string {
-		text, err := exec.Command("tar", "-xzOf", "../../tests/compat/testdata/"+version+"/source.tar.gz", "deploy/haproxy/haproxy.cfg").Output()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(text) + "# an edit\n"
-	}
-	const anchor = "{ path_end /wait }\n"
-	_, today, _ := strings.Cut(string(b.files[haproxyFile]), anchor)
-	limit, _, _ := strings.Cut(today, "\t# If no node is ready")
-	mended := strings.Replace(released("0.5.0"), anchor, anchor+limit, 1)
-	f(released("0.5.0"), mended, "!Note")
-	f(mended, mended, "!Note")
-	f(released("0.4.0"), released("0.4.0"), "!Note") // its polls share nothing
-	rewritten := strings.ReplaceAll(released("0.5.0"), "sess.private", "sess.own")
-	f(rewritten, rewritten, "be_conn(polls)")
 }

@@ -3,7 +3,6 @@ package setup
 import (
 	"fmt"
 	"net"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -40,28 +39,6 @@ func (w *writer) haproxy() {
 		}
 	}
 	w.write(haproxyFile, public, append(w.render("haproxy.cfg", p), w.balanceStandbys(config)...))
-}
-
-var (
-	// sharingRule is the line of haproxy.cfg that lets polls share connections.
-	sharingRule = regexp.MustCompile(`(?m)^[ \t]*http-request set-var\(sess\.private\) .* unless .*\n`)
-	// sharingLimit is the lines after it, which the file of 0.5.0 lacks.
-	sharingLimit = regexp.MustCompile(`(?m)^\t#.*\n(.*txn\.shared.*\n)+`)
-)
-
-// upgradeHAProxy adds sharingLimit to a folder's haproxy.cfg, and keeps what operators have changed in it.
-func (c *hostChange) upgradeHAProxy() {
-	config, _ := readText(filepath.Join(c.plan.Dir, haproxyFile)) // a bank with another balancer may have deleted it
-	if !strings.Contains(config, "use_backend polls") || strings.Contains(config, "txn.shared") {
-		return
-	}
-	limit := sharingLimit.FindString(string(haproxy.Config))
-	rule := sharingRule.FindString(config)
-	if rule == "" {
-		c.note("%s lacks netbank's rule with sess.private. Add these lines after your own, and adapt them:\n%s", haproxyFile, limit)
-		return
-	}
-	c.write(haproxyFile, public, []byte(strings.Replace(config, rule, rule+limit, 1)))
 }
 
 // IPv6 reports whether the balancers are known by IPv6 addresses.

@@ -60,7 +60,6 @@ func changeHosts(o *Options, out io.Writer) error {
 	case o.Upgrade:
 		text = "upgrade.txt"
 		c.upgradeUnits()
-		c.upgradeHAProxy()
 	case o.Remove != "":
 		text = "remove.txt"
 		c.removeStandby()

@@ -5,16 +5,24 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
+
+	"netbank/internal/cli"
 )
 
 const installFile = "install.sh"
+
+// minorRelease returns this program's name and version without the patch number, such as "netbank 0.8".
+func minorRelease() string {
+	return strings.Join(strings.Split(cli.Version(), ".")[:2], ".")
+}
 
 // installScript writes the script that installs a folder on its machine.
 func (w *writer) installScript(s service) {
 	w.write(path.Join(s.Folder, installFile), script, w.render(installFile, struct {
 		service
-		Marker string
-	}{s, dropInMarker}))
+		Marker, Release string
+	}{s, dropInMarker, minorRelease()}))
 }
 
 // deployScript writes the script that installs all folders.

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"netbank/internal/cli"
 )
 
 // standIns simulate machines for deploy.sh: each is a directory, and a node runs while it has the file "running".
@@ -21,6 +23,7 @@ var standIns = map[string]string{
 		start*) ! grep -q crashes etc/netbank/netbank.yaml || exit 1; [ -e running ] || echo "+${DESTDIR##*/}" >>"$root/acts"; : >running ;;
 		esac`,
 	"netbank": `case $1 in
+		--version) cat "$DESTDIR/version" 2>/dev/null || echo "netbank 100.0.0, go1.27" ;;
 		config) ! grep typo "$4" && sed -n 's/# jornal/data-dir: it will be created/p' "$4" ;;
 		status) [ ! -e "$root/refused" ] || exit 77; host=${3#https://}; cd "$root/${host%:*}" && [ -e running ] && ! grep deaf etc/netbank/netbank.yaml ;;
 		cluster) [ ! -e "$root/no-spare" ] ;;
@@ -103,6 +106,16 @@ func TestDeploy_KnowsWhatRenewHasInstalled(t *testing.T) {
 	}
 	m.put("a/etc/netbank/partner.pem", "from a public authority")
 	m.deploy("", "", "nodes/a")
+}
+
+func TestDeploy_GivesNoFileToAnEarlierRelease(t *testing.T) {
+	m := newMachines(t)
+	m.set("for the new release", "a", "b", "c")
+	m.put("a/version", cli.Version())
+	m.put("b/version", "netbank 0.6.12, go1.27")
+	m.deploy("", "is netbank 0.6.12, but nodes/b is for "+minorRelease())
+	m.deploy("-a +a", "", "nodes/a")
+	m.holds("b/etc/netbank/"+NodeFile, string(m.files["nodes/b/"+NodeFile]))
 }
 
 func TestDeploy_WantsOneActiveBalancer_AndCanLeaveOutADeadOne(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"netbank/deploy/prometheus"
 	"netbank/internal/agent/config"
 )
 
@@ -179,10 +178,6 @@ func (c *hostChange) addStandbys() {
 	c.standbys()
 	c.write(haproxyFile, public, []byte(c.balanceStandbys(c.readText(haproxyFile))))
 	c.write(prometheusFile, public, []byte(c.monitorStandbys(c.readText(prometheusFile))))
-	if !strings.Contains(c.read(alertsFile), "NetbankStandbyDown") {
-		c.write(alertsFile+".new", public, prometheus.Alerts)
-		c.note("%s knows no standby workers. Replace it by %[1]s.new, with your own changes, here and on Prometheus's machine.", alertsFile)
-	}
 	for _, n := range c.plan.NewStandbys() {
 		c.bank.Standbys = append(c.bank.Standbys, n.described())
 	}

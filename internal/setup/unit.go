@@ -25,8 +25,6 @@ var (
 	// packagedCommand is what the drop-in replaces, with its comments.
 	packagedCommand = regexp.MustCompile(`(?m)^(#.*\n)*(Description|Environment|EnvironmentFile|ExecStart)=.*\n`)
 	writablePaths   = regexp.MustCompile(`(?m)^(#.*\n)*ReadWritePaths=.*\n`)
-	// retiredLine is one of the package's unit that earlier releases have copied.
-	retiredLine = regexp.MustCompile(`^(Type=exec|Restart=on-failure|TimeoutStopSec=90|After=network-online.target time-sync.target( remote-fs.target)?)\n`)
 
 	systemDir = regexp.MustCompile(`^/(bin|boot|dev|efi|etc|home|lib\w*|opt|proc|root|run|sbin|sys|tmp|usr|var)$`)
 	// mountDirs hold mount points, and are seldom one themselves.
@@ -80,40 +78,6 @@ func (p *plan) dropIn(description, command string) string {
 	return text + "ExecStart=\nExecStart=" + command + "\n"
 }
 
-// dropInOf returns the last part of a folder's unit. Of one that an earlier release wrote, it returns all that is not the package's.
-func dropInOf(unit, archive string) string {
-	if _, dropIn, found := strings.Cut(unit, dropInMarker+"\n"); found {
-		return dropIn
-	}
-	var dropIn strings.Builder
-	for line := range strings.Lines(unit) {
-		packaged := strings.Contains(systemd.Coordinator, "\n"+line) || retiredLine.MatchString(line)
-		switch key, value, _ := strings.Cut(line, "="); {
-		case key == "ExecStart":
-			dropIn.WriteString("ExecStart=\n" + line)
-		case key == "ReadWritePaths":
-			dropIn.WriteString(key + "=" + aboveArchive(value, archive) + "\n")
-		case key == "Description", strings.HasPrefix(line, "["):
-			dropIn.WriteString(line)
-		case !packaged && !strings.HasPrefix(line, "#"):
-			dropIn.WriteString(line)
-		}
-	}
-	return strings.TrimSuffix(dropIn.String(), "[Install]\n")
-}
-
-// aboveArchive replaces the archive, or its mount point, in the value of ReadWritePaths.
-func aboveArchive(value, archive string) string {
-	dirs := strings.Fields(value)
-	for i, dir := range dirs {
-		dir = path.Clean(strings.TrimPrefix(dir, "-"))
-		if path.IsAbs(dir) && strings.HasPrefix(archive+"/", dir+"/") {
-			dirs[i] = "-" + writableFor(dir)
-		}
-	}
-	return strings.Join(dirs, " ")
-}
-
 // writeUnit writes the unit of a folder.
 func (w *writer) writeUnit(s service, dropIn string) {
 	packaged := systemd.Coordinator
@@ -132,13 +96,23 @@ var (
 	dataDir    = regexp.MustCompile(`(?m)(?:^ExecStart=.* --data-dir[ =]|^data-dir:) *["']?([^"'\s]+)`)
 )
 
+// readDropIn returns the last part of a unit in the folder.
+func (w *writer) readDropIn(unit string) string {
+	_, dropIn, found := strings.Cut(w.readText(unit), dropInMarker+"\n")
+	if !found {
+		w.fail(fmt.Errorf("%s lacks the line %q; put it back, or if the folder is from 0.4.0 or earlier, first run `netbank init --upgrade` of 0.7.0",
+			unit, dropInMarker))
+	}
+	return dropIn
+}
+
 // readUnit returns the drop-in of the unit in a node's folder, and completes s from it.
 func (w *writer) readUnit(s *service) (dropIn string) {
 	settings := w.settings(s.Folder)
 	for _, name := range w.list(s.Folder) {
 		if strings.HasSuffix(name, ".service") {
 			s.Unit = name
-			dropIn = dropInOf(w.readText(path.Join(s.Folder, name)), settings["archive"])
+			dropIn = w.readDropIn(path.Join(s.Folder, name))
 		}
 	}
 	home := configFlag.FindStringSubmatch(dropIn)

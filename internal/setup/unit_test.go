@@ -1,6 +1,12 @@
 package setup
 
-import "testing"
+import (
+	"bytes"
+	"io"
+	"maps"
+	"strings"
+	"testing"
+)
 
 func TestAUnitNamesADirectoryAboveTheArchive_ButNoSystemDirectory(t *testing.T) {
 	f := func(archive, want string, warns bool) {
@@ -20,41 +26,33 @@ func TestAUnitNamesADirectoryAboveTheArchive_ButNoSystemDirectory(t *testing.T) 
 	newBankFolder(t, threeHosts+" --archive=/archive").has("printed", "Warning: systemd opens /archive")
 }
 
-func TestUpgradeKeepsWhatWasAddedToAnEarlierUnit(t *testing.T) {
-	b := newBankFolder(t, threeHosts+" --archive=/srv/nas/netbank")
+func TestUpgradeRenewsTheUnit_AndKeepsWhatWasAddedToIt(t *testing.T) {
+	b := newBankFolder(t, threeHosts)
 	const name = "nodes/10.0.0.2/netbank-coordinator.service"
+	want := string(b.files[name]) + "# Ours.\nMemoryMax=8G\n"
+	b.save(name, strings.Replace(want, "Type=notify", "Type=exec", 1))
 	b.save("nodes/10.0.0.2/install.sh", "an earlier release's")
-	b.save(name, `[Unit]
-Description=netbank coordinator
-After=network-online.target time-sync.target remote-fs.target
-
-[Service]
-Type=exec
-Environment=TZ=Asia/Shanghai
-ExecStart=/usr/bin/netbank serve --config /etc/netbank/netbank.yaml \
-	--log-level debug
-# The directory of --archive.
-ReadWritePaths=-/srv/nas /var/log/own
-Restart=on-failure
-MemoryMax=8G
-ProtectSystem=strict
-
-[Install]
-WantedBy=multi-user.target
-`)
-	const want = `[Unit]
-Description=netbank coordinator
-[Service]
-Environment=TZ=Asia/Shanghai
-ExecStart=
-ExecStart=/usr/bin/netbank serve --config /etc/netbank/netbank.yaml \
-	--log-level debug
-ReadWritePaths=-/srv /var/log/own
-MemoryMax=8G
-`
-	for range 2 {
-		b.run("--upgrade")
-		b.has(name, dropInMarker+"\n"+want, "Type=", "Type=notify", "WantedBy", "!remote-fs")
-	}
+	b.run("--upgrade")
+	b.has(name, want)
 	b.has("nodes/10.0.0.2/install.sh", "config check")
+}
+
+func TestUpgradeRefusesAUnitWithoutADropIn(t *testing.T) {
+	b := newBankFolder(t, threeHosts)
+	const name = "nodes/10.0.0.2/netbank-coordinator.service"
+	b.save(name, strings.Replace(string(b.files[name]), dropInMarker, "", 1))
+	b.refusesUpgrade("`netbank init --upgrade` of 0.7.0")
+}
+
+// refusesUpgrade expects an error with these words, and no change.
+func (b *bankFolder) refusesUpgrade(words string) {
+	b.Helper()
+	before := filesOf(b.T, b.dir)
+	err := Write(options(b.T, "--upgrade", "--dir", b.dir), io.Discard)
+	if err == nil || !strings.Contains(err.Error(), words) {
+		b.Errorf("the error is %v, want %q", err, words)
+	}
+	if !maps.EqualFunc(before, filesOf(b.T, b.dir), bytes.Equal) {
+		b.Error("the folder has changed")
+	}
 }

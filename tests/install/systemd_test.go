@@ -59,11 +59,11 @@ var (
 		"upgrade": slices.Concat(prepared("old.deb", "10.0.0.10", "10.0.0.21"), []step{
 			happens(`netbank init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --balancer 10.0.0.10 --standby 10.0.0.21 --customer-url https://pay.bank.example \
 				--time-zone Asia/Shanghai >/dev/null && sh bank/deploy.sh && scenario well && netbank-lab pay bank --enroll`),
-			scenario("installing the package stops no node"),
 			operatorGets("new.deb"),
-			scenario("the new program runs under the old unit"),
+			happens(`netbank init --upgrade`),
+			scenario("the old program gets no new folder"),
+			scenario("each machine gets the new program with its folder"),
 			scenario("removal stops the nodes and keeps their data"),
-			section("docs/upgrade.md", "Change to the packaged unit"),
 			scenario("the packaged units run with a drop in"),
 			scenario("a typo on the machine fails the restart"),
 			scenario("pays"),
@@ -86,7 +86,7 @@ func TestSystemd(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", cache) // the shells have other homes
 	packages := newShell(t)
 	packages.copyTree()
-	packages.run(fmt.Sprintf("%q true", lab), fmt.Sprintf("cp %q/bin/netbank_0.4.0.deb old.deb", source),
+	packages.run(fmt.Sprintf("%q true", lab), fmt.Sprintf("cp %q/bin/netbank_0.7.0.deb old.deb", source),
 		"make -C source dist MAINTAINER='The Bank <it@bank.example>' ARCHS="+runtime.GOARCH, "mv source/dist/*.deb new.deb",
 		"dpkg --compare-versions $(dpkg-deb -f old.deb Version) lt $(dpkg-deb -f new.deb Version)")
 

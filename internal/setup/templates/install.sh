@@ -27,6 +27,12 @@ put_for_netbank() {
 
 case $mode in check | start | restart) ;; *) fail "install.sh got $mode; it takes check, restart or nothing" ;; esac
 program=$(command -v {{.Program}}) || fail "{{.Program}} is not installed; install the package first"
+{{- if eq .Program "netbank"}}
+# An earlier release may accept these files, and yet be unsafe with them.
+installed=$("$program" --version | cut -d, -f1)
+printf '%s\n' '{{.Release}}' "$installed" | sort -CV ||
+	fail "$program is $installed, but {{.Folder}} is for {{.Release}}, so nothing was changed; install that version first (docs/upgrade.md)"
+{{- end}}
 {{- if .Joins}}
 if [ -z "$(ls -A "${DESTDIR:-}{{.DataDir}}" 2>/dev/null)" ]; then
 	[ -s join.token ] || fail "the folder has no join.token; make one with: netbank cluster token --role coordinator --out {{.Folder}}/join.token"
@@ -56,8 +62,6 @@ case $program in /usr/bin/* | /usr/local/bin/*)
 		sed -i -n "/$marker/,\$p" "$text"
 	fi
 esac
-# Versions before 0.5 never tell systemd that they have started.
-case $("$program" --version) in "{{.Program}} 0."[1-4].*) sed -i 's/^Type=notify/Type=exec/' "$text" ;; esac
 stage "$text" "$target"
 hides_package() { [ "$target" != "$unit" ] && [ -e "$unit" ]; }
 if hides_package; then
