@@ -282,7 +282,7 @@ func TestOneClickIsEnoughOnlyForWhoPaysWithoutBeingAskedAgain(t *testing.T) {
 	f(hasty(), true, "ACSC", 3*time.Second, does(event{after: time.Minute}))
 	lost := func(b *bank, o *scripted) *event { return &event{answer: b.lead(o, "result", "")} }
 	f(hasty(), true, "ACSC", 0, lost)
-	f(Machine(), true, audit.Refused, 0, lost)
+	f(Habits{}, true, audit.Refused, 0, lost)
 	spins := hasty()
 	spins.Watch, spins.Spins = QueueWatch, true
 	f(spins, false, "ACSC", time.Minute, does(event{after: time.Minute}))
@@ -326,7 +326,7 @@ func TestBusyBankIsTriedAgainAccordingToHabits(t *testing.T) {
 		}
 	}
 	heeds := Habits{Tries: 3, RetryAfter: time.Second, Heeds: true}
-	f("a machine leaves", Machine(), 1, 1, 0, load.Refused, "RCVD", audit.Refused)
+	f("a machine leaves", Habits{}, 1, 1, 0, load.Refused, "RCVD", audit.Refused)
 	f("an impatient one comes back at once", hasty(), 2, 3, 0, load.Completed, "RCVD", "ACSC")
 	f("and leaves in the end", hasty(), 9, 3, 0, load.Refused, "RCVD", audit.Refused)
 	f("a patient one waits as long as the page says", heeds, 1, 2, 7*time.Second, load.Completed, "RCVD", "ACSC")
@@ -373,7 +373,7 @@ func TestUsedCodeIsNotTypedAgain(t *testing.T) {
 		}
 	}
 	f(Habits{Tries: 2}, 2, load.Completed, "", "RCVD", "ACSC")
-	f(Machine(), 1, load.Failed, "led to /code code-used", "RCVD", audit.Refused)
+	f(Habits{}, 1, load.Failed, "led to /code code-used", "RCVD", audit.Refused)
 }
 
 func TestDeclinedPaymentIsADefiniteFailure(t *testing.T) {

@@ -58,9 +58,6 @@ type Think struct {
 // QueueWatch is the Watch of a customer who sits out the bank's queue after the code: its 60 s, and a slow call to the core.
 const QueueWatch = 70 * time.Second
 
-// Machine returns the habits of a client that never waits and never repeats. It serves to measure a bank's own speed.
-func Machine() Habits { return Habits{} }
-
 // Patient returns the habits of a customer who reads, waits long, and tries again when the page says so.
 func Patient() Habits {
 	return Habits{

@@ -171,16 +171,6 @@ func (b *bench) alone(ctx context.Context, p report.Phase, j people.Job) (*peopl
 	return o[0], nil
 }
 
-// stepOf returns the step of an outcome with this name.
-func stepOf(o *people.Outcome, name string) *load.StepResult {
-	for i := range o.Load.Steps {
-		if o.Load.Steps[i].Name == name {
-			return &o.Load.Steps[i]
-		}
-	}
-	return nil
-}
-
 // tell adds a headline, and prints it.
 func (b *bench) tell(h report.Headline) {
 	b.headline(h)

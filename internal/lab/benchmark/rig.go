@@ -187,8 +187,7 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 		CoreAddr: addrs[5], CoreAdmin: addrs[6], ControlAddr: addrs[7], CoreModel: b.CoreModel, CoreSeats: b.CoreSeats, CoreFixed: b.CoreFixed, NoLine: !b.Line, Customers: b.Customers,
 		PasswordHash: b.PasswordHash, Admission: "on", Nodes: max(b.Nodes, 1), Workers: b.Workers, NoPhone: true, CoreNoSync: !b.CoreSync,
 		Balancer: cmp.Or(b.Balancer, "own"), WorkersFirst: b.WorkersFirst, WorkerSignIns: b.WorkerSignIns, TOTPMax: lab.TOTPMaxForLoads, Tiers: b.Tiers,
-		RecommendedWebhooks: b.RecommendedWebhooks,
-		Core:                "simulated", CustomerTLS: b.CustomerTLS,
+		RecommendedWebhooks: b.RecommendedWebhooks, Core: "simulated", CustomerTLS: b.CustomerTLS,
 		Hospital: b.OtherPartner, IdlePartners: b.IdlePartners, SignIn: lab.SignInPassword, BookLater: b.BookLater,
 	}
 	if lab.MeasuresInitSettings() {
