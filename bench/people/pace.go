@@ -15,7 +15,7 @@ func (t Think) Times(factor float64) Think {
 // Whole returns the mean thinking time of a whole flow.
 func (t Think) Whole() time.Duration { return t.SignIn + t.Confirm + t.Code }
 
-// String describes habits for readers of a report. It is empty for Machine.
+// String describes habits for readers of a report. It is empty for the zero Habits.
 func (h Habits) String() string {
 	if h == (Habits{}) {
 		return ""
