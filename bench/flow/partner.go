@@ -15,8 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/valyala/fasthttp"
 
 	"netbank/bench/demo"
@@ -196,11 +196,7 @@ func (p *Partner) call(method, path, key string, headers [][2]string, body []byt
 	defer fasthttp.ReleaseRequest(req)
 	req.SetRequestURI(p.base + path)
 	req.Header.SetMethod(method)
-	id, err := uuid.NewRandom()
-	if err != nil {
-		return fmt.Errorf("flow: %w", err)
-	}
-	req.Header.Set("X-Request-ID", id.String())
+	req.Header.Set("X-Request-ID", uuid.New().String())
 	if key != "" {
 		req.Header.Set("Idempotency-Key", key)
 	}

@@ -9,8 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"netbank/cluster"
 	"netbank/cluster/gate"
@@ -252,7 +251,7 @@ func TestRevoke_NeedsNoFactorAndNoSeatAndIsConfirmedAfterItsCommit(t *testing.T)
 func (h *fixture) express(parent journal.PaymentID, minor int64, refund bool) journal.Payment {
 	h.t.Helper()
 	result, err := h.bank.Express(cluster.ExpressRequest{
-		Partner: 1, Parent: parent, Refund: refund, Key: []byte(uuid.NewString()), Amount: journal.Money{Minor: minor, Currency: "CNY"},
+		Partner: 1, Parent: parent, Refund: refund, Key: []byte(uuid.New().String()), Amount: journal.Money{Minor: minor, Currency: "CNY"},
 		EndToEndID: "order-2", Remittance: "green tea",
 	})
 	if err != nil || result.Refusal != nil || result.Verdict != journal.Done {

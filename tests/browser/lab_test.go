@@ -19,9 +19,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/chromedp/chromedp"
-	"github.com/google/uuid"
 	"github.com/pquerna/otp/totp"
 
 	"netbank/bench/demo"
@@ -108,7 +108,7 @@ func (l *bankLab) try(t *testing.T, method, path string, body, into any) error {
 	if err != nil {
 		t.Fatal(err)
 	}
-	key := uuid.NewString()
+	key := uuid.New().String()
 	var status int
 	var answer []byte
 	eventually(t, method+" "+path+" is taken", func() bool {

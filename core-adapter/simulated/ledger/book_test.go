@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"reflect"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"pgregory.net/rapid"
 )
 

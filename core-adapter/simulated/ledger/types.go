@@ -3,8 +3,7 @@ package ledger
 import (
 	"errors"
 	"fmt"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // Bounds. Amounts have twelve digits on the wire (fields 4 and 54).
