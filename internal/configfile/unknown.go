@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/agnivade/levenshtein"
+
 	"netbank/core-adapter/yamlfile"
 )
 
@@ -29,7 +31,7 @@ func (f *File) nearest(key string) string {
 	key = letters.Replace(strings.ToLower(fmt.Sprintf("%.60s", key)))
 	far := func(name string) int {
 		name = letters.Replace(name)
-		d := distance(key, name)
+		d := levenshtein.ComputeDistance(key, name)
 		if len(key) >= 3 && strings.Contains(name, key) || strings.HasPrefix(key, name) && 2*len(name) > len(key) {
 			return min(100*d, 100+d)
 		}
@@ -37,23 +39,4 @@ func (f *File) nearest(key string) string {
 	}
 	names := slices.Sorted(maps.Keys(f.flags))
 	return f.flags[slices.MinFunc(names, func(a, b string) int { return cmp.Compare(far(a), far(b)) })].Name
-}
-
-// distance is the Levenshtein distance.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0]++
-		for j := range len(b) {
-			if a[i] != b[j] {
-				diagonal++
-			}
-			diagonal, row[j+1] = row[j+1], min(diagonal, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }

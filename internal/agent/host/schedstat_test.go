@@ -7,14 +7,6 @@ import (
 )
 
 func TestProcessorTimeOfAProcessIsThatOfItsThreads(t *testing.T) {
-	if got, want := parseSchedStat("1500 2500 3\n"), (SchedStat{1500, 2500}); got != want {
-		t.Errorf("%+v, want %+v", got, want)
-	}
-	for _, text := range []string{"", "1500", "a b c", "1 -"} {
-		if got := parseSchedStat(text); got != (SchedStat{}) {
-			t.Errorf("%q: %+v", text, got)
-		}
-	}
 	before := SchedStatOf(os.Getpid())
 	for began := time.Now(); time.Since(began) < 50*time.Millisecond; { // computes
 	}
