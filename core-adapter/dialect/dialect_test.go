@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 )
 
@@ -29,6 +28,7 @@ func TestAWrongFileIsRefusedWithLineAndRemedy(t *testing.T) {
 	}
 	f("", 1, "no settings", "netbank core dialect")
 	f("# nothing\n", 1, "no settings")
+	f("recovery: reverse\r\n# \xba\xcb\xd0\xc4\r\n", 2, "not UTF-8; save the file in UTF-8")
 	f("- 1\n", 1, "not a list of keys")
 	f("recovery: reverse\nrecovery: inquire\n", 2, "each key once")
 	f("framing:\n\tlength-bytes: 2\n", 2, "indent with blanks")
@@ -99,7 +99,6 @@ func TestAFileMeansTheSameHoweverItWasSaved(t *testing.T) {
 	f("---\n"+clean+"\n\n", nil)
 	f("debit: {codes: {08: declined}, fields: {22: '012'}}\nextends: UnionPay", nil)
 	f(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(clean))
-	f(simplifiedchinese.GB18030.NewEncoder().String(clean))
 	if parsed(t, strings.Replace(clean, "012", "011", 1)).Checksum() == want {
 		t.Error("another setting has the same checksum")
 	}

@@ -6,11 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding/simplifiedchinese"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"netbank/core-adapter/yamlfile"
 )
@@ -60,19 +55,8 @@ func (n *node) get(key string) *node {
 
 func join(path, key string) string { return strings.TrimPrefix(path+"."+key, ".") }
 
-// inUTF8 decodes a file as editors save it: with a byte order mark, in UTF-16, or in GB18030.
-func inUTF8(text []byte) []byte {
-	if decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), text); err == nil {
-		text = decoded
-	}
-	if !utf8.Valid(text) {
-		text, _ = simplifiedchinese.GB18030.NewDecoder().Bytes(text) // it replaces what it cannot decode
-	}
-	return text
-}
-
 func parseDocument(file string, text []byte) (*node, error) {
-	entries, mistakes := yamlfile.Parse(inUTF8(text))
+	entries, mistakes := yamlfile.Parse(text)
 	switch {
 	case len(mistakes) > 0:
 		return nil, &Error{file, mistakes[0].Line, mistakes[0].Problem}

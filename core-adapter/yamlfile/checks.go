@@ -99,7 +99,7 @@ func (d *document) checkLines() *Mistake {
 		switch {
 		case strings.HasPrefix(content, "#") || content == "" || !begun && line[0] == '%':
 		case strings.ContainsFunc(uncommented, func(r rune) bool { return r == unicode.ReplacementChar || unicode.IsControl(r) && r != '\t' }):
-			problem = "this is not text in UTF-8, UTF-16 or GB18030; save the file in UTF-8"
+			problem = "this line has a control character, or one that a wrong encoding has destroyed; type it again"
 		case marker.MatchString(line):
 			if begun && ended == 0 {
 				ended = i + 1

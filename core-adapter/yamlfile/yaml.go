@@ -1,6 +1,7 @@
 package yamlfile
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -13,6 +14,8 @@ import (
 	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
+
+	"netbank/internal/textfile"
 )
 
 // Node is a key with its value, or an item of a list.
@@ -65,10 +68,13 @@ type document struct {
 	mistakes  []Mistake
 }
 
-// Parse returns the keys at the top of a text in UTF-8, whose size the caller has bounded. A file with mistakes must not be
+// Parse returns the keys at the top of a file, whose size the caller has bounded. A file with mistakes must not be
 // used. Its keys are returned all the same, unless it cannot be read at all, so that the caller can report its own findings too.
-func Parse(text []byte) ([]Node, []Mistake) {
-	source := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(string(text), "\ufeff"))
+func Parse(content []byte) ([]Node, []Mistake) {
+	if wrong, ok := errors.AsType[*textfile.Error](textfile.Check(bytes.NewReader(content), textfile.Encoding{})); ok {
+		return nil, []Mistake{{wrong.Line, wrong.Err.Error()}}
+	}
+	source := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(textfile.Decode(content)))
 	d := document{lines: strings.Split(source, "\n"), bracketed: map[int]bool{}, comments: map[int]string{}, anchors: map[string]Node{}}
 	tokens := lexer.Tokenize(source)
 	if wrong := cmp.Or(d.checkTokens(tokens), d.checkLines()); wrong != nil {

@@ -1006,7 +1006,7 @@ paths:
     post:
       operationId: importPartners
       summary: Add or replace partners, one JSON object per line.
-      description: &importing If the client closes the connection, the node begins no further line. What is done stays. Lines are not compared with each other; of those with one id, the last counts.
+      description: &importing The body is UTF-8, or begins with a byte order mark (UTF-8, UTF-16); a line in another encoding is rejected. Convert GBK first, or use the command with `--encoding gbk`. If the client closes the connection, the node begins no further line. What is done stays. Lines are not compared with each other; of those with one id, the last counts.
       parameters: [{$ref: '#/components/parameters/DryRun'}, {$ref: '#/components/parameters/Reason'}, {$ref: '#/components/parameters/Progress'}, {$ref: '#/components/parameters/AllErrors'}, {$ref: '#/components/parameters/Strict'}]
       requestBody: {required: true, content: {application/x-ndjson: {schema: {type: string}}}}
       responses:

@@ -103,7 +103,6 @@ func (p *port) isSupport(r *http.Request) bool {
 // hasBearer compares hashes, so that it takes the same time whatever a caller sends.
 func hasBearer(r *http.Request, token string) bool {
 	given, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	given = strings.TrimPrefix(given, "\ufeff") // scripts and older commands send the byte order mark of the token's file
 	sum, want := sha256.Sum256([]byte(given)), sha256.Sum256([]byte(token))
 	return subtle.ConstantTimeCompare(sum[:], want[:]) == 1 && ok
 }

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 
 	"netbank/frontend/record"
@@ -35,7 +34,7 @@ func TestReadCustomers_TablesGiveTheSameCustomersAsJSON(t *testing.T) {
 		`"accounts":[{"number":"6222000000000000031","currency":"CNY","label":"活期"},{"number":"0012","currency":"HKD","label":"Café"}]}` + "\n"
 	const table = "名单\n\nID,User Name,PASSWORD,Phone,Name,reserved_message,Tier,Locale,Account,Currency,Label,\n" +
 		"31,qiushi,\"nine; \"\"grey\"\", herons\",+8613900000031,沈秋石,远山，近水,1,zh-CN,6222000000000000031,CNY,活期,\n31,qiushi,,,,,,,0012,HKD,Café,\n,,,\n"
-	for _, e := range []encoding.Encoding{unicode.UTF8BOM, simplifiedchinese.GB18030, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)} {
+	for _, e := range []encoding.Encoding{unicode.UTF8BOM, unicode.UTF8, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)} {
 		for _, delimiter := range []string{",", ";", "\t"} {
 			text, _ := e.NewEncoder().String(strings.NewReplacer(", ", ", ", ",", delimiter, "\n", "\r\n").Replace(table))
 			lines, said := uploadOf(ReadCustomers, text)

@@ -48,7 +48,7 @@ func TestReadPlanFile_TakesEveryForm(t *testing.T) {
 		"\ufeffname: calm\r\ndescription: 新\r\nclosed: [inquiry]\r\nworkers: 4\r\n",
 		"{\n\t\"name\": \"calm\", \"description\": \"新\", \"closed\": [\"inquiry\"], \"workers\": 4}",
 		`[{"name":"calm","description":"新","closed":["inquiry"],"workers":4}]`,
-		"Name;Description;Closed;Workers\ncalm;\xd0\xc2;inquiry;4\n",
+		"Name;Description;Closed;Workers\ncalm;新;inquiry;4\n",
 	} {
 		if p, err := ReadPlanFile(strings.NewReader(text)); err != nil || p.Name != "calm" || p.Description != "新" || p.Workers != 4 || !slices.Equal(p.Closed, []string{"inquiry"}) {
 			t.Errorf("%q gives %+v, %v", text, p, err)
@@ -57,6 +57,10 @@ func TestReadPlanFile_TakesEveryForm(t *testing.T) {
 	_, err := ReadPlanFile(strings.NewReader("name,workers\na,1\nb,2\n"))
 	if !strings.Contains(fmt.Sprint(err), "second record") {
 		t.Errorf("two rows give %v", err)
+	}
+	_, err = ReadPlanFile(strings.NewReader("name: calm\ndescription: \xd0\xc2\n"))
+	if fmt.Sprint(err) != "line 2: the text is not UTF-8; save the file in UTF-8" {
+		t.Errorf("GBK gives %v", err)
 	}
 }
 

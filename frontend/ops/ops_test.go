@@ -412,7 +412,7 @@ func TestImportTakesOnlyUTF8(t *testing.T) {
 		}
 	}
 	f(strings.Replace(customerLine, "王小雨", "\xcd\xf5\xd0\xa1\xd3\xea", 1), 0, "line 1: the text is not UTF-8")
-	f("\xff\xfe{\x00}\x00", 0, "line 1: the text is not UTF-8")
+	f("\xff\xfe"+strings.Join(strings.Split(`{"id":9}`, ""), "\x00")+"\x00", 0, "line 1: customer 9: username") // it is read
 	f("\ufeff"+customerLine+"\r\n", 1, `"failed":0`)
 }
 

@@ -27,7 +27,7 @@ const PlanBytesMax = 12 << 10
 
 const planKeys = "name, description, shares, redirectShare, weights, lineWaitMaxSeconds, closed, level, workers, advice, noticeEn and noticeZh"
 
-// ReadPlan reads the YAML of a plan, in UTF-8. The values are checked when the plan is stored.
+// ReadPlan reads the YAML of a plan. The values are checked when the plan is stored.
 func ReadPlan(text []byte) (p Plan, err error) {
 	if len(text) > PlanBytesMax {
 		return p, fmt.Errorf("the plan has %d bytes; at most %d are possible", len(text), PlanBytesMax)
@@ -154,7 +154,7 @@ func decimal(text string) (float64, bool) {
 // PlanWorkbookBytesMax bounds a workbook with a contingency plan.
 const PlanWorkbookBytesMax = 1 << 20
 
-// ReadPlanFile reads a plan in any encoding: its YAML or JSON, or one record in any form that package record reads.
+// ReadPlanFile reads a plan: its YAML or JSON, or one record in any form that package record reads.
 func ReadPlanFile(r io.Reader) (p Plan, err error) {
 	raw, err := io.ReadAll(io.LimitReader(r, PlanWorkbookBytesMax+1))
 	if err != nil {

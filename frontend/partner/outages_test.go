@@ -29,7 +29,7 @@ func TestOutagesAreReadOrTheLineValueAndRemedyAreNamed(t *testing.T) {
 		{`+08:00`, `+10:00`, `end is 2010-11-12T12:00:00+10:00; it must be later than start`},
 		{`a new core`, ``, `summary is "", 0 characters; write 1 to 140`},
 		{`a new core`, strings.Repeat("新", 141), `141 characters; write 1 to 140`},
-		{`a new core`, "M\xfcller", `such as Windows-1252`},
+		{`a new core`, "M\xfcller", `line 2: the text is not UTF-8`},
 		{`}`, `} {}`, `more than one JSON object`},
 		{`a new core`, strings.Repeat("x", 1<<16), `write one record per line`},
 	} {
@@ -43,10 +43,17 @@ func TestOutagesAreReadOrTheLineValueAndRemedyAreNamed(t *testing.T) {
 	}
 }
 
+func TestOutagesInGBKAreRefused(t *testing.T) {
+	_, err := readOutages(strings.NewReader(outageLine + strings.Replace(outageLine, "a new core", "\xd0\xc2", 1)))
+	if err == nil || err.Error() != "line 2: the text is not UTF-8; save the file in UTF-8" {
+		t.Error(err)
+	}
+}
+
 func TestOutagesAreReadInEveryForm(t *testing.T) {
 	for _, text := range []string{
 		"\ufeff[\r\n" + strings.Replace(outageLine, "a new core", "新", 1) + "]",
-		"Outages\nSummary;Start;End;Ticket\n\xd0\xc2;2010-11-12 10:00+08:00;2010-11-12 12:00:00 +0800;4711\n",
+		"Outages\nSummary;Start;End;Ticket\n新;2010-11-12 10:00+08:00;2010-11-12 12:00:00 +0800;4711\n",
 	} {
 		list, err := readOutages(strings.NewReader(text))
 		if err != nil || len(list) != 1 || list[0].Summary != "新" || list[0].Start.UTC().Hour() != 2 || list[0].End.UTC().Hour() != 4 {

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/text/encoding/unicode"
+
 	"netbank/frontend/record"
 )
 
@@ -106,9 +108,9 @@ func (c *camtReader) Token() (xml.Token, error) {
 	return token, err
 }
 
-// readStatements reads XML in UTF-8. All that counts in it is ASCII, so it does not matter which encoding it declares.
+// readStatements reads XML. All that counts in it is ASCII, so it may declare any encoding: bytes that are not UTF-8 are replaced.
 func (f *File) readStatements(text io.Reader) error {
-	c := &camtReader{File: f, text: io.LimitedReader{R: text}, pages: map[string]int{}}
+	c := &camtReader{File: f, text: io.LimitedReader{R: unicode.UTF8.NewDecoder().Reader(text)}, pages: map[string]int{}}
 	c.tokens = xml.NewDecoder(&c.text)
 	c.tokens.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
 	f.directed = true

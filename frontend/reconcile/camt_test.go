@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -80,11 +81,18 @@ func TestStatementsAsBanksWriteThem(t *testing.T) {
 	for name, e := range map[string]encoding.Encoding{
 		"utf-8": unicode.UTF8BOM, "GBK": simplifiedchinese.GBK,
 		"UTF-16":   unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
-		"UTF-16BE": unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
+		"UTF-16BE": unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
 	} {
 		saved, _ := e.NewEncoder().String(strings.Replace(whole, "UTF-8", name, 1))
 		f(saved, Options{}, allAgree)
 	}
+	var named Options
+	unmarked, err := unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewEncoder().String(whole)
+	if err := errors.Join(err, named.Encoding.UnmarshalText([]byte("utf-16be"))); err != nil {
+		t.Fatal(err)
+	}
+	f(unmarked, named, allAgree)
+	f(unmarked, Options{}, "line 1: the text is not UTF-8…")
 	f(strings.NewReplacer("<?", "<?", "</", "</c:", "<", "<c:", "xmlns", "xmlns:c").Replace(whole), Options{}, allAgree)
 	payees := strings.NewReplacer("DBIT", "CRDT", "CRDT", "DBIT").Replace(whole)
 	f(payees, Options{}, "…give --view payee…")

@@ -12,13 +12,10 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"netbank/cluster/journal"
 	"netbank/frontend/money"
 	"netbank/frontend/record"
+	"netbank/internal/textfile"
 )
 
 // LinesMax bounds the lines of one file. Each takes about 40 bytes of memory.
@@ -121,6 +118,7 @@ type Options struct {
 	Amounts Unit
 	View    View
 
+	Encoding  textfile.Encoding
 	Reference string   // the column, or the element of camt.053, that has the references; empty: it is looked for
 	Ignore    []string // columns that never change what a line means
 	// Currency returns the letters of a numeric code of ISO 4217, or "". If it is nil, such codes are refused.
@@ -183,9 +181,10 @@ func ReadWith(r io.Reader, options Options) (*File, error) {
 	}
 	f := &File{options: options, seed: maphash.MakeSeed(), details: map[uint32]*[detailsPerPage]detail{}}
 	const remedy = "which is not read; have the core export camt.053, or a table with the columns reference, amount, currency and state"
-	switch text, _, _ := transform.Bytes(decoderOf(head), head); {
+	text, _ := io.ReadAll(textfile.NewReader(bytes.NewReader(head), options.Encoding)) // from memory
+	switch {
 	case startOfXML.Match(text):
-		err = f.readStatements(transform.NewReader(r, decoderOf(head)))
+		err = f.readStatements(textfile.NewReader(r, options.Encoding))
 	case startOfMT940.Match(text):
 		err = errors.New("the file is a SWIFT MT940 statement, " + remedy)
 	case startOfBAI2.Match(text):
@@ -220,18 +219,6 @@ func peek(r io.Reader) ([]byte, io.Reader, error) {
 		}
 	}
 	return head, io.MultiReader(bytes.NewReader(head), r), err
-}
-
-// decoderOf keeps the ASCII of a text with this beginning. Other characters are right only in UTF-8 and UTF-16.
-func decoderOf(head []byte) transform.Transformer {
-	var plain encoding.Encoding = unicode.UTF8
-	switch bytes.IndexByte(head, 0) {
-	case 0:
-		plain = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
-	case 1:
-		plain = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
-	}
-	return unicode.BOMOverride(plain.NewDecoder())
 }
 
 func atLine(n int, err error) error { return &record.LineError{Place: record.Place{Line: n}, Err: err} }

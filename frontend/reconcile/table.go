@@ -48,7 +48,7 @@ func (f *File) readTable(r io.Reader) error {
 		references = record.Column{f.options.Reference}
 	}
 	misplaced := 0
-	options := record.TableOptions{MinorUnits: f.options.Amounts == UnitMinor, Title: func(cells []string, line int) {
+	options := record.TableOptions{Encoding: f.options.Encoding, MinorUnits: f.options.Amounts == UnitMinor, Title: func(cells []string, line int) {
 		if misplaced == 0 && slices.ContainsFunc(cells, hasReference) && slices.ContainsFunc(cells, isState) {
 			misplaced = line
 		}

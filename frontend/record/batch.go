@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"unicode/utf8"
 )
 
 // Identity is what tells records apart.
@@ -18,6 +19,7 @@ type Identity struct {
 	Unique []string // values that only one ID may have, such as the user name
 	// Aliases are names, such as IBANs, that several IDs may have if they agree in what each stands for.
 	Aliases map[string]string
+	Name    string // for Batch.Names; it is not compared
 }
 
 // Comparison says how the records of a file are compared.
@@ -35,6 +37,9 @@ type Batch struct {
 	Count    int // of the records that are not rejected
 	Faults   Faults
 	Warnings []string
+	// Names has the first few different names in the file, by which an operator can see a wrong encoding. Those beyond ASCII
+	// displace the others, which look the same in any.
+	Names []string
 
 	layout  *Layout
 	spool   *spool
@@ -77,6 +82,8 @@ func (b *Batch) fill(records *Records, c Comparison) error {
 		e.Identity, err = c.Identify(r.JSON, records.isTable())
 		if err := cmp.Or(r.Err, err); err != nil {
 			b.reject(e, err)
+		} else {
+			b.noteName(e.Name)
 		}
 		if records.isTable() && last != nil && e.ID != 0 && e.ID == last.ID {
 			b.join(last, e, c)
@@ -87,6 +94,22 @@ func (b *Batch) fill(records *Records, c Comparison) error {
 		}
 		if last = e; len(b.dropped) == RecordsMax {
 			return errTooManyRecords
+		}
+	}
+}
+
+// namesMax bounds Batch.Names.
+const namesMax = 3
+
+func (b *Batch) noteName(name string) {
+	isASCII := func(text string) bool { return utf8.RuneCountInString(text) == len(text) }
+	switch {
+	case name == "" || slices.Contains(b.Names, name):
+	case len(b.Names) < namesMax:
+		b.Names = append(b.Names, name)
+	case !isASCII(name):
+		if i := slices.IndexFunc(b.Names, isASCII); i >= 0 {
+			b.Names = append(slices.Delete(b.Names, i, i+1), name)
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"regexp"
+
+	"netbank/internal/textfile"
 )
 
 // Bounds of a file.
@@ -37,19 +39,19 @@ const (
 	xlsx
 )
 
-// file is a file whose form and encoding are decided.
+// file is a file whose form is decided, and whose text is checked.
 type file struct {
-	content *io.SectionReader
-	spool   *spool // holds the content of a pipe
-	form    form
-	charset charset
-	unended int    // the last line, if it has no line ending
-	head    []byte // the first RowBytesMax bytes of the text
+	content  *io.SectionReader
+	spool    *spool // holds the content of a pipe
+	form     form
+	encoding textfile.Encoding
+	unended  int    // the last line, if it has no line ending
+	head     []byte // the first RowBytesMax bytes of the text
 }
 
-// open reads a file once, to decide its form and encoding. The caller closes it.
-func open(r io.Reader) (*file, error) {
-	f := &file{spool: newSpool()}
+// open reads a whole file, to decide its form and check its text. The caller closes it.
+func open(r io.Reader, encoding textfile.Encoding) (*file, error) {
+	f := &file{spool: newSpool(), encoding: encoding}
 	err := f.load(r)
 	if err == nil {
 		err = f.examine()
@@ -88,7 +90,9 @@ func (f *file) load(r io.Reader) error {
 func (f *file) bytes() io.Reader { return io.NewSectionReader(f.content, 0, f.content.Size()) }
 
 // text returns the content from its beginning, in UTF-8 and with "\n" at the ends of lines.
-func (f *file) text() io.Reader { return &newlines{from: f.charset.decoder(f.bytes())} }
+func (f *file) text() io.Reader {
+	return &newlines{from: textfile.NewReader(bufio.NewReaderSize(f.bytes(), RowBytesMax), f.encoding)}
+}
 
 func (f *file) examine() error {
 	if f.content.Size() > FileBytesMax {
@@ -105,22 +109,15 @@ func (f *file) examine() error {
 	if err := foreign(head); err != nil {
 		return err
 	}
-	f.charset = charsetOf(head)
-	if err := f.readHead(); err != nil {
-		return err
-	}
-	decided, err := f.scan()
-	if err != nil || decided == f.charset {
-		return err
-	}
-	f.charset = decided
-	return f.readHead()
-}
-
-func (f *file) readHead() (err error) {
 	f.head, err = io.ReadAll(io.LimitReader(f.text(), RowBytesMax))
+	if err != nil {
+		return err
+	}
 	f.form = formOf(f.head)
-	return err
+	if err := f.countLines(); err != nil {
+		return err
+	}
+	return f.checkEncoding()
 }
 
 const (
@@ -147,7 +144,7 @@ func foreign(head []byte) error {
 	case markup.Match(head):
 		return errors.New("the file is HTML or XML, whatever its name says; open it in a spreadsheet and save it as .xlsx or CSV")
 	case begins("\xff\xfe\x00\x00"), bytes.Contains(head, make([]byte, 3)):
-		return errors.New("the file is not text in UTF-8, UTF-16 or GB18030, nor a workbook; save it as CSV in UTF-8")
+		return errors.New("the file is not text in UTF-8 or UTF-16, nor a workbook; save it as CSV in UTF-8")
 	}
 	return nil
 }
@@ -157,7 +154,7 @@ var ErrWorkbook = errors.New("the file is a workbook or a ZIP archive, not a tex
 
 // Text returns a document of at most bytesMax bytes in UTF-8, with "\n" at the ends of its lines.
 func Text(r io.Reader, bytesMax int) ([]byte, error) {
-	f, err := open(r)
+	f, err := open(r, textfile.Encoding{})
 	if err != nil {
 		return nil, err
 	}

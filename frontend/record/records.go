@@ -7,6 +7,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"netbank/internal/textfile"
 )
 
 // Record is an object of a file in JSON, or a row of a table.
@@ -18,6 +20,7 @@ type Record struct {
 
 // Options are an operator's choices about a file.
 type Options struct {
+	Encoding      textfile.Encoding
 	Sheet         string // of a workbook; empty: the only one that has the header
 	IgnoreUnknown bool   // a column that is no field is left out with a warning, even if it may be a misspelt one or restrict a consent
 }
@@ -33,9 +36,9 @@ type Records struct {
 	doubts  error    // why they do
 }
 
-// OpenRecords decides the form and the encoding of a file. An empty file has no records. The caller closes the result.
+// OpenRecords decides the form of a file. An empty file has no records. The caller closes the result.
 func OpenRecords(r io.Reader, layout *Layout, options Options) (*Records, error) {
-	f, err := open(r)
+	f, err := open(r, options.Encoding)
 	if err != nil {
 		return nil, err
 	}

@@ -7,10 +7,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"netbank/internal/textfile"
 )
 
 // TableOptions are what a caller knows, or wants to know, of a table.
 type TableOptions struct {
+	Encoding textfile.Encoding
 	// Strict refuses hidden rows of a workbook, and cells that are not text: a number has lost its leading zeros. It skips
 	// a row that is labelled as a total, even if its cells look like data.
 	Strict     bool
@@ -27,7 +30,7 @@ var minorUnit = regexp.MustCompile(`(?i)(分|fen|cents?|minor( units?)?) *([)\]]
 
 // OpenTableWith is OpenTable with options.
 func OpenTableWith(r io.Reader, options TableOptions, columns ...Column) (*Table, error) {
-	f, err := open(r)
+	f, err := open(r, options.Encoding)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -14,8 +15,14 @@ import (
 )
 
 // rows reads a table with two columns, and returns each row with its line, or the error.
-func rows(r io.Reader) string {
-	table, err := OpenTable(r, Column{"id", "编号"}, Column{"full name", "name"})
+func rows(r io.Reader) string { return rowsIn(r, "utf-8") }
+
+func rowsIn(r io.Reader, label string) string {
+	var options TableOptions
+	if err := options.Encoding.UnmarshalText([]byte(label)); err != nil {
+		return err.Error()
+	}
+	table, err := OpenTableWith(r, options, Column{"id", "编号"}, Column{"full name", "name"})
 	if err == nil {
 		defer table.Close()
 	}
@@ -35,16 +42,17 @@ func rows(r io.Reader) string {
 func TestTablesAreReadAsPeopleSaveThem(t *testing.T) {
 	f := func(text, want string) {
 		t.Helper()
-		for _, e := range []encoding.Encoding{
-			unicode.UTF8, unicode.UTF8BOM, simplifiedchinese.GB18030, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
-			unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
+		for e, label := range map[encoding.Encoding]string{
+			unicode.UTF8: "utf-8", unicode.UTF8BOM: "utf-8", simplifiedchinese.GB18030: "gbk",
+			unicode.UTF16(unicode.LittleEndian, unicode.UseBOM): "utf-8", unicode.UTF16(unicode.BigEndian, unicode.UseBOM): "gbk",
+			unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM): "utf-16le",
 		} {
 			for _, ending := range []string{"\n", "\r\n", "\r"} {
 				saved, err := e.NewEncoder().String(strings.ReplaceAll(text, "\n", ending))
 				if err != nil {
 					t.Fatal(err)
 				}
-				if got := rows(iotest.OneByteReader(strings.NewReader(saved))); got != want {
+				if got := rowsIn(iotest.OneByteReader(strings.NewReader(saved)), label); got != want {
 					t.Errorf("%q in %v gives %q, want %q", saved, e, got, want)
 				}
 			}
@@ -54,7 +62,7 @@ func TestTablesAreReadAsPeopleSaveThem(t *testing.T) {
 	f("id,name\n", "")
 	f("id,name\n1,茅台\n2,郑伟\n", "2:1/茅台 3:2/郑伟") // in GB18030, these are valid UTF-8
 	f("id,name\n1,Zoë Müller\n", "2:1/Zoë Müller")
-	f("id,name\n1,да\n", "2:1/да")
+	f("id,name\n1,a\n\ufeffname,id\nb,2\n", "2:1/a 4:2/b") // two files that were joined
 	f("一览\nid，name\n1，a\n", "3:1/a")
 	f("sep=:\nid:name\n1:a\n", "3:1/a")
 	f("[{\"ID\": 1.50, \"name\": \"示例\"},\n{\"编号\": \"2\", \"name\": null}]", "1:1.50/示例 2:2/")
@@ -70,6 +78,12 @@ func TestTablesAreReadAsPeopleSaveThem(t *testing.T) {
 	f("id,name\n=\"01\",a\n'02,b,,\nid,name\n03\n", "2:01/a 3:02/b 5:03/")
 }
 
+func TestUTF8WithPaddingOrALostCharacterIsNotTakenForAnotherEncoding(t *testing.T) {
+	if got := rows(strings.NewReader("id,name,note\n1,a\x00\x00,Gr\ufffde\n2\x00,b\n")); got != "2:1/a 3:2/b" {
+		t.Error(got)
+	}
+}
+
 func TestABadTableIsRefusedWithItsLineAndRemedy(t *testing.T) {
 	f := func(text, want string) {
 		t.Helper()
@@ -82,11 +96,11 @@ func TestABadTableIsRefusedWithItsLineAndRemedy(t *testing.T) {
 	f("\xd0\xcf\x11\xe0\xa1\xb1", "the file is an old Excel workbook (.xls), or a workbook that is encrypted")
 	f("%PDF-1.7\n", "the file is a PDF")
 	f("<html><table>", "the file is HTML or XML")
-	f("id,name\n1,M\xfcller\n", "line 2: the text is not UTF-8, UTF-16 or GB18030")
-	f("id,name\n1,Gr\xf6\xdfe\n", "line 2: the text is not UTF-8, UTF-16 or GB18030")
-	f("id,name\n1,林半夏\n2,\xca\xbe\xc0\xfd\n3,\xca\xbe\n", "line 3: the text is not UTF-8, but line 2 is")
-	f("\ufeffid,name\n2,\xca\xbe\xc0\xfd\n", "line 2: the text is not UTF-8, though")
-	f("\xff\xfei\x00\n\x00d", "line 2: the text is not UTF-16")
+	f("id,name\n1,M\xfcller\n", "line 2: the text is not UTF-8; save the file in UTF-8")
+	f("id,name\r1,林半夏\r2,\xca\xbe\xc0\xfd\r", "line 3: the text is not UTF-8")
+	f("\ufeffid,name\n2,\xca\xbe\xc0\xfd\n", "line 2: the text is not UTF-8")
+	f("i\x00d\x00,\x00n\x00a\x00m\x00e\x00", "line 1: the text is not UTF-8")
+	f("\xff\xfei\x00\n\x00d", "line 2: the text is damaged")
 	f(`{"id":1,"nome":"a"}`, "line 1: the record has no full name")
 	f("\x1f\x8b\x08", "the file is compressed")
 	f("\x7fELF\x00\x00\x00\x00", "the file is not text")
@@ -99,11 +113,31 @@ func TestABadTableIsRefusedWithItsLineAndRemedy(t *testing.T) {
 	f("id,name\n01,a\n02,"+strings.Repeat("x", 3*RowBytesMax), "line 3: the row is longer than 65536 bytes")
 }
 
-func TestGB18030IsRecognisedLateInAFile(t *testing.T) {
-	got := rows(strings.NewReader("id,name\n" + strings.Repeat("1,a\n", RowBytesMax/4) + "2,\xca\xbe\xc0\xfd\n"))
-	if !strings.HasSuffix(got, ":2/示例") {
-		t.Errorf("the last row is %q", got[max(0, len(got)-40):])
+func TestAnotherEncodingLateInAFileRefusesItBeforeItsFirstRow(t *testing.T) {
+	text := "id,name\n" + strings.Repeat("1,a\n", RowBytesMax) + "2,\xca\xbe\xc0\xfd\n"
+	_, err := OpenTableWith(strings.NewReader(text), TableOptions{}, Column{"id"})
+	if at, ok := errors.AsType[*LineError](err); !ok || at.Line != RowBytesMax+2 {
+		t.Errorf("opening gives %v", err)
 	}
+}
+
+func TestLinesAreCountedUpToTheLimitOfTheirForm(t *testing.T) {
+	f := func(c lineCounter, want error, pieces ...string) {
+		t.Helper()
+		var err error
+		for _, piece := range pieces {
+			_, err = c.Write([]byte(piece))
+		}
+		if err != want {
+			t.Errorf("%q gives %v, want %v", pieces, err, want)
+		}
+	}
+	table := lineCounter{form: delimited, ended: TableLinesMax - 1}
+	f(table, nil, "1,", "a\n")
+	f(table, errTooManyLines, "1,a\n\n")
+	objects := lineCounter{form: jsonLines, filled: RecordsMax - 1}
+	f(objects, nil, "\n{}\n", "\n")
+	f(objects, errTooManyRecords, "{}\n{}", "\n")
 }
 
 func TestDecimalsAreReadExactlyOrRefused(t *testing.T) {

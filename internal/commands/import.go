@@ -16,17 +16,19 @@ import (
 	"netbank/frontend/ops"
 	"netbank/frontend/record"
 	"netbank/internal/exit"
+	"netbank/internal/textfile"
 )
 
 // importFile has the flags of every import.
 type importFile struct {
-	File                 string `arg:"" optional:"" help:"CSV, TSV, xlsx, JSON or JSON lines, in UTF-8, UTF-16 or GB18030; - is standard input." type:"existingfile"`
+	File                 string `arg:"" optional:"" help:"CSV, TSV, xlsx, JSON or JSON lines; - is standard input." type:"existingfile"`
 	Reason               string `help:"Reason, for the audit log. Do not include customer data."`
 	DryRun               bool   `help:"Check the file and count the records; change nothing."`
 	Strict               bool   `help:"Check the whole file first, and import nothing if any record is rejected."`
 	Template             bool   `help:"Print a CSV file to start from."`
 	Sheet                string `help:"The sheet of a workbook. Default: the only one that has the header." placeholder:"NAME"`
 	IgnoreUnknownColumns bool   `help:"Also leave out an unknown column whose name resembles a known one, or that may restrict a mandate, instead of refusing the file."`
+	textfile.Flag
 }
 
 type importCommand struct {
@@ -42,10 +44,12 @@ func (*importCommand) Help() string {
   netbank customers import --template > customers.csv
   netbank customers import customers.xlsx --dry-run
   netbank customers import customers.csv --strict --phone-region CN
+  netbank customers import from-excel.csv --encoding gbk --dry-run
   netbank partners import partners.ndjson --reason "new contract"
 
 The whole file is read, and searched for duplicates, before anything is changed. Bad records are rejected and named; all others are imported.
 An unchanged line writes nothing, so an import that was interrupted can simply be repeated. In a table, rows with the same id add accounts.
+A few names are shown as they were read. If they are garbled, the file has another encoding; see --encoding.
 
 Each line that widens access is named, and after "netbank approvals on --imports" it waits for a second operator; what it takes away applies
 at once. --strict rejects a line that widens access by a missing field, such as tier. No file brings a revoked credential back. A customer's line
@@ -85,6 +89,7 @@ func (i *importCommand) Run(ctx *kong.Context, t *terminal) error {
 		return i.unreadable(err)
 	}
 	defer batch.Close()
+	t.printNames(batch)
 	dry := i.DryRun || i.Strict
 	result, err := i.submit(t, kind, batch, dry)
 	if err == nil && dry && !i.DryRun && result.Failed == 0 {
@@ -110,7 +115,7 @@ func (i *importFile) openFile(t *terminal, template func() []byte) (io.ReadClose
 }
 
 func (i *importFile) options() record.Options {
-	return record.Options{Sheet: i.Sheet, IgnoreUnknown: i.IgnoreUnknownColumns}
+	return record.Options{Encoding: i.Encoding, Sheet: i.Sheet, IgnoreUnknown: i.IgnoreUnknownColumns}
 }
 
 func (i *importFile) unreadable(err error) error {
@@ -123,7 +128,18 @@ func (i *importFile) unreadable(err error) error {
 	} else if errors.Is(err, record.ErrSeveralSheets) {
 		flag = ", or choose one with --sheet"
 	}
-	return usage("%s: %w%s. Nothing was changed", name, err, flag)
+	return usage("%s: %w%s. Nothing was changed", name, textfile.WithFlagRemedy(err), flag)
+}
+
+// printNames lets the operator see a wrong encoding, which no check can always tell. Quoting keeps control characters from the terminal.
+func (t *terminal) printNames(batch *record.Batch) {
+	var quoted []string
+	for _, name := range batch.Names {
+		quoted = append(quoted, fmt.Sprintf("%.40q", name))
+	}
+	if len(quoted) > 0 {
+		fmt.Fprintf(t.err, "names as read: %s\n", strings.Join(quoted, ", "))
+	}
 }
 
 // submit has the node check or import the records, and returns its result together with what reading the file has found.

@@ -70,6 +70,7 @@ func (i *mandatesImport) Run(t *terminal) error {
 		return i.unreadable(err)
 	}
 	defer file.Close()
+	t.printNames(file.Batch)
 	for _, warning := range file.Warnings {
 		fmt.Fprintf(t.err, "netbank: warning: %s\n", warning)
 	}

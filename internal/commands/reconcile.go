@@ -21,6 +21,7 @@ import (
 	"netbank/frontend/reconcile"
 	"netbank/internal/cli"
 	"netbank/internal/exit"
+	"netbank/internal/textfile"
 	"netbank/internal/timetext"
 )
 
@@ -172,7 +173,7 @@ func (c *reconcileCommand) read(t *terminal, period *reconcile.Period) (*reconci
 	}
 	file, err := reconcile.ReadWith(in, c.options())
 	if err != nil {
-		return nil, usage("%s: %w. Nothing was changed", c.name(), err)
+		return nil, usage("%s: %w. Nothing was changed", c.name(), textfile.WithFlagRemedy(err))
 	}
 	return file, nil
 }

@@ -12,6 +12,7 @@ import (
 	"netbank/core-adapter/iso8583"
 	"netbank/frontend/ops"
 	"netbank/frontend/reconcile"
+	"netbank/internal/textfile"
 	"netbank/internal/timetext"
 )
 
@@ -21,10 +22,11 @@ type fileFlags struct {
 	View         *string  `help:"Whose account the file's debits and credits are of: customer (a payment is a debit) or payee. Default: customer, unless it seems to be the payee's; then the file is refused." enum:"customer,payee" placeholder:"WHOSE"`
 	Reference    string   `help:"The column, or the element of camt.053, that has the references. Default: it is looked for." placeholder:"NAME"`
 	IgnoreColumn []string `help:"A column that never changes what a line means. May be repeated." sep:"none" placeholder:"NAME"`
+	textfile.Flag
 }
 
 func (f *fileFlags) options() reconcile.Options {
-	o := reconcile.Options{Reference: f.Reference, Ignore: f.IgnoreColumn, Currency: func(numeric int) string {
+	o := reconcile.Options{Encoding: f.Encoding, Reference: f.Reference, Ignore: f.IgnoreColumn, Currency: func(numeric int) string {
 		currency, _ := iso8583.CurrencyByNumeric(numeric)
 		return currency.Alpha
 	}}

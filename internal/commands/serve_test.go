@@ -80,8 +80,7 @@ func TestAFileMeansWhatItsFlagsMean(t *testing.T) {
 	f("# a node\n---\n" + requiredKeys + "---\n# nothing more\n")
 	f(`{"kek-file": "kek", "partner-cert": "p.pem", "partner-key": "p-key.pem", "partner-ca": "/etc/ca.pem", "core-seats": 3}`, "--core-seats=3")
 	for _, e := range []encoding.Encoding{
-		unicode.UTF8BOM, simplifiedchinese.GB18030, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
-		unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+		unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
 	} {
 		text, _ := e.NewEncoder().String(strings.ReplaceAll(requiredKeys+"# 注释\nbank-name: 示范银行\n", "\n", "\r\n"))
 		f(text, "--bank-name=示范银行")
@@ -147,6 +146,8 @@ func TestMistakesInTheFileAreNamedWithTheirLine(t *testing.T) {
 		text, _ := charmap.Windows1252.NewEncoder().String("bank-name: " + name)
 		f(text, "UTF-8")
 	}
+	gbk, _ := simplifiedchinese.GBK.NewEncoder().String("# 注释")
+	f(gbk, "line 5", "not UTF-8; save the file in UTF-8")
 	if _, err := parseServe(t, dir, "# empty"); err == nil || !strings.Contains(err.Error(), "netbank.yaml: kek-file is missing") {
 		t.Error(err)
 	}

@@ -3,7 +3,6 @@
 package configfile
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -17,7 +16,6 @@ import (
 	"github.com/alecthomas/kong"
 
 	"netbank/core-adapter/yamlfile"
-	"netbank/frontend/record"
 )
 
 // BytesMax is the greatest size of a configuration file.
@@ -87,7 +85,7 @@ func (f *File) Load(ctx *kong.Context) (mistakes []error, err error) {
 	return mistakes, nil
 }
 
-// readYAML returns the keys at the top of a file in any encoding, and the mistakes in its form.
+// readYAML returns the keys at the top of a file, and the mistakes in its form.
 func readYAML(path string) (entries []yamlfile.Node, mistakes []error, err error) {
 	in, err := os.Open(path)
 	if err != nil {
@@ -100,12 +98,6 @@ func readYAML(path string) (entries []yamlfile.Node, mistakes []error, err error
 	}
 	if len(text) > BytesMax {
 		return nil, nil, fmt.Errorf("%s has more than %d bytes; check that it is the right file", path, BytesMax)
-	}
-	text, err = record.Text(bytes.NewReader(text), 2*BytesMax) // UTF-8 may be longer
-	if at := new(record.LineError); errors.As(err, &at) {
-		return nil, nil, atLine(path, at.Line, at.Err)
-	} else if err != nil {
-		return nil, nil, atLine(path, 1, err)
 	}
 	entries, wrong := yamlfile.Parse(text)
 	for _, m := range wrong {

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 
 	"netbank/frontend/web"
@@ -40,7 +39,7 @@ func TestWords_TheManualsExampleIsReadInEveryEncoding(t *testing.T) {
 		Agreement: web.Link{Text: "阅读《快捷支付服务协议》", Href: "https://www.bank.example/zh/agreement"},
 		Waiting:   "今晚客户较多，感谢您的耐心等待。",
 	}
-	for _, e := range []encoding.Encoding{unicode.UTF8, unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), simplifiedchinese.GBK} {
+	for _, e := range []encoding.Encoding{unicode.UTF8, unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)} {
 		for _, newline := range []string{"\n", "\r\n"} {
 			text, _ := e.NewEncoder().String(strings.ReplaceAll(exampleWords(t), "\n", newline))
 			if got, err := wordsOf(t, text); err != nil || !reflect.DeepEqual(got[web.Chinese], want) {

@@ -1,4 +1,4 @@
-// Package secretfile reads the files with tokens, passwords, keys and certificates, however an editor or a shell has saved them, and
+// Package secretfile reads the files with tokens, passwords, keys and certificates, also with a byte order mark, and
 // recognises what a failed template or an interrupted write leaves in them. No error quotes a file's content.
 package secretfile
 
@@ -14,7 +14,7 @@ import (
 	"strings"
 	"syscall"
 
-	"golang.org/x/text/encoding/unicode"
+	"netbank/internal/textfile"
 )
 
 // BytesMax is the greatest size of a file with a secret.
@@ -51,22 +51,26 @@ func Read(path string) (string, error) {
 	return string(bytes.TrimSpace(text)), err
 }
 
-// Text returns the content of a file in UTF-8, without byte order marks.
+// Text returns the content of a file, decoded if it begins with a byte order mark. Other bytes keep their value, because a secret
+// need not be UTF-8.
 func Text(path string) ([]byte, error) {
-	text, err := os.ReadFile(path)
-	marked := bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff"))
-	hasUTF16 := slices.Contains(text, 0) || len(text) < 4 // otherwise it is a secret that begins with the bytes of a mark
-	if marked && hasUTF16 {
-		if len(text)%2 != 0 {
-			return nil, halfWritten(path)
-		}
-		text, err = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Bytes(text)
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
 	}
-	return byteOrderMark.ReplaceAll(text, []byte("$1")), err
+	text := textfile.Decode(content)
+	if bytes.HasSuffix(text, []byte("\ufffd")) { // half a character of UTF-16
+		return nil, halfWritten(path)
+	}
+	if at := innerMark.FindIndex(text); at != nil {
+		line := 1 + bytes.Count(text[:at[1]], []byte("\n"))
+		return nil, fmt.Errorf("%s has a byte order mark on line %d, as when files are joined; save each in UTF-8 without one, and join them again", path, line)
+	}
+	return text, nil
 }
 
-// byteOrderMark also matches at later lines, because PEM files are joined with cat.
-var byteOrderMark = regexp.MustCompile(`(?m)^(\s*)\x{feff}`)
+// innerMark matches where a PEM decoder would skip a certificate or key without a word.
+var innerMark = regexp.MustCompile(`(?m)^\s*\x{feff}`)
 
 // KeyPair is tls.LoadX509KeyPair with Text.
 func KeyPair(certFile, keyFile string) (tls.Certificate, error) {

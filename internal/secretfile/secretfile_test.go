@@ -21,13 +21,12 @@ func TestRead_GivesTheSameSecretHoweverItWasSaved(t *testing.T) {
 	}
 	f("ab\r\n\r\n \n", "ab", "")
 	f("\ufeffab\r\n", "ab", "")
-	f("\ufeffa\n\ufeffb\n", "a\nb", "") // two files that were joined
+	f("\ufeffa\n\ufeffb\n", "", "byte order mark on line 2") // two files that were joined
 	f("\xff\xfea\x00b\x00\r\x00\n\x00", "ab", "")
 	f("\xfe\xff\x00a\x00b", "ab", "")
 	f("\xff\xfe", "", "")
 	f("\xff\xfea\x00b", "", "half written")
-	f("\xff\xfeab", "\xff\xfeab", "") // bytes that are no text keep their value
-	f("gr\xfcn b", "gr\xfcn b", "")
+	f("gr\xfcn b", "gr\xfcn b", "") // bytes that are no text keep their value
 	f(strings.Repeat("a", BytesMax+1), "", "at most")
 }
 

@@ -85,6 +85,9 @@ const dialer = "internal/dialer"
 // secretFile is one too, because keys and tokens are read alike.
 const secretFile = "internal/secretfile"
 
+// textFile is one too, because all files that users write are decoded alike.
+const textFile = "internal/textfile"
+
 // kubeAPI is one too, because scaling and the commands for Kubernetes share it.
 const kubeAPI = "internal/kubeapi"
 
@@ -103,7 +106,7 @@ const passwordHash = "session/derive"
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", wire, "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", pacing, presence, waitingRules, sizing, conditions, timeText, dialer, secretFile, kubeAPI, outliers, identityClient, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", wire, "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", pacing, presence, waitingRules, sizing, conditions, timeText, dialer, secretFile, textFile, kubeAPI, outliers, identityClient, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -119,7 +122,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		"cluster":         {"cluster/journal", "cluster/gate", wire, waitingRules, pacing, presence, sizing, timeText, dialer, secretFile, kubeAPI, outliers},
 		"session":         {"cluster/journal", "cluster/gate", passwordHash},
 		passwordHash:      {},
-		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, pacing, conditions, dialer, identityClient},
+		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, pacing, conditions, dialer, identityClient, textFile},
 		waitingRules:      {pacing, "cluster/journal"},
 		pacing:            {},
 		presence:          {waitingRules, pacing, "cluster/journal", wire},
@@ -128,10 +131,11 @@ func TestImportsRunOneWay(t *testing.T) {
 		conditions:        {"cluster"}, // for phrases
 		identityClient:    {"cluster", conditions},
 		timeText:          {},
-		yamlReader:        {},
+		textFile:          {},
+		yamlReader:        {textFile},
 		"core-adapter":    {yamlReader, dialer},
 		dialer:            {},
-		secretFile:        {},
+		secretFile:        {textFile},
 		kubeAPI:           {dialer, secretFile},
 		outliers:          {"cluster/journal"},
 		authenticator:     {},
@@ -140,7 +144,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		"bench":           {"core-adapter", "cluster/gate", waitingRules, sizing, authenticator, passwordHash}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
 			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, dialer, authenticator, passwordHash,
-			secretFile, kubeAPI, outliers, identityClient,
+			secretFile, textFile, kubeAPI, outliers, identityClient,
 		},
 	}
 	allowed["cmd"] = append([]string{"internal"}, allowed["internal"]...)

@@ -264,7 +264,7 @@ func (c *theft) anotherPerson() {
 	c.netbank(0, "audit", "customer "+v.id()+", revoked-mandates 1, removed-passkeys 1")
 	c.isTold(v.Phone, "no longer sends your codes")
 	c.pays(first, false)
-	if said := c.imports(0, other, ""); strings.TrimSpace(said) != "imported 1" {
+	if said := c.imports(0, other, ""); strings.TrimSpace(strings.Replace(said, `names as read: "`+other.Name+`"`, "", 1)) != "imported 1" {
 		c.T.Errorf("the same line again: %s", said)
 	}
 }

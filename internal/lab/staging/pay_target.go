@@ -21,6 +21,7 @@ import (
 	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/setup"
+	"netbank/internal/textfile"
 )
 
 const (
@@ -157,7 +158,7 @@ func readRecord[T any](path string, into *T) error {
 		return exit.Usage("%w", err)
 	}
 	defer f.Close()
-	if err := json.NewDecoder(io.LimitReader(f, recordBytesMax)).Decode(into); err != nil {
+	if err := json.NewDecoder(textfile.NewReader(io.LimitReader(f, recordBytesMax), textfile.Encoding{})).Decode(into); err != nil {
 		return exit.Usage("%s does not begin with a JSON object of the expected form: %w", path, err)
 	}
 	return nil

@@ -23,6 +23,7 @@ import (
 	"netbank/internal/cli"
 	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
+	"netbank/internal/textfile"
 )
 
 // stagingFlags name a bank that is to be put under load.
@@ -31,6 +32,7 @@ type stagingFlags struct {
 	Accounts            string `help:"File with the core's test accounts, in a column named account: CSV, xlsx or JSON. Customers share them if there are few. Default: those of the simulated core." type:"path" placeholder:"FILE"`
 	AllowOtherCustomers bool   `help:"Run although the bank has other customers. They may have to wait, or be refused."`
 	Yes                 bool   `help:"Do not ask before moving money."`
+	textfile.Flag
 	operatorFlags
 }
 

@@ -15,6 +15,7 @@ import (
 	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/setup"
+	"netbank/internal/textfile"
 )
 
 const accountDigitsMax = 19 // ISO 8583, field 2
@@ -34,8 +35,8 @@ func (s *staging) testAccounts() (accounts []string, err error) {
 		return nil, exit.Usage("--accounts is missing; name a file with test accounts that exist in the bank's core, in a column named account")
 	}
 	if path != "" {
-		if accounts, err = readAccounts(path, column, s.flags.Accounts != ""); err != nil {
-			return nil, exit.Usage("%s: %w", shown(path), err)
+		if accounts, err = readAccounts(path, s.flags.Encoding, column, s.flags.Accounts != ""); err != nil {
+			return nil, exit.Usage("%s: %w", shown(path), textfile.WithFlagRemedy(err))
 		}
 	}
 	return accounts[:min(len(accounts), s.need.customers)], nil
@@ -43,13 +44,13 @@ func (s *staging) testAccounts() (accounts []string, err error) {
 
 // readAccounts reads a column of account numbers. A misread one might be somebody else's, so none that is doubtful is used.
 // With oneLength, an unlabelled total or a number without its leading zeros stands out.
-func readAccounts(path string, column record.Column, oneLength bool) (accounts []string, _ error) {
+func readAccounts(path string, encoding textfile.Encoding, column record.Column, oneLength bool) (accounts []string, _ error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, errors.Unwrap(err) // the caller names the file
 	}
 	defer file.Close()
-	table, err := record.OpenTableWith(file, record.TableOptions{Strict: true}, column)
+	table, err := record.OpenTableWith(file, record.TableOptions{Encoding: encoding, Strict: true}, column)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/xuri/excelize/v2"
 
 	"netbank/frontend/record"
+	"netbank/internal/textfile"
 )
 
 func TestReadAccounts_RefusesWhatMayBeAnotherAccount(t *testing.T) {
@@ -20,7 +21,7 @@ func TestReadAccounts_RefusesWhatMayBeAnotherAccount(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(readAccounts(path, record.Column{"account"}, true)); !strings.Contains(got, want) {
+		if got := fmt.Sprint(readAccounts(path, textfile.Encoding{}, record.Column{"account"}, true)); !strings.Contains(got, want) {
 			t.Errorf("%q: %s, want %s", text, got, want)
 		}
 	}
@@ -48,4 +49,21 @@ func TestReadAccounts_RefusesWhatMayBeAnotherAccount(t *testing.T) {
 	f(workbook(func(*excelize.File) error { return nil }), "[01 02]")
 	f(workbook(func(w *excelize.File) error { return w.SetRowVisible("Sheet1", 3, false) }), "line 3: the row is hidden")
 	f(workbook(func(w *excelize.File) error { return w.SetCellInt("Sheet1", "A2", 1) }), "line 2: a cell is a number")
+}
+
+func TestAccountsInGBKNeedTheFlag(t *testing.T) {
+	s := &staging{flags: new(stagingFlags), need: stagingNeed{customers: 1}}
+	s.flags.Accounts = filepath.Join(t.TempDir(), "accounts.csv")
+	if err := os.WriteFile(s.flags.Accounts, []byte("\xd5\xcb\xba\xc5\r\n0012\r\n"), 0o600); err != nil { // 账号
+		t.Fatal(err)
+	}
+	if _, err := s.testAccounts(); !strings.Contains(fmt.Sprint(err), "line 1: the text is not UTF-8") || !strings.Contains(fmt.Sprint(err), "--encoding gbk") {
+		t.Errorf("without the flag: %v", err)
+	}
+	if err := s.flags.Encoding.UnmarshalText([]byte("gbk")); err != nil {
+		t.Fatal(err)
+	}
+	if got := fmt.Sprint(s.testAccounts()); got != "[0012] <nil>" {
+		t.Errorf("with the flag: %s", got)
+	}
 }

@@ -60,7 +60,7 @@ func ReadCustomers(r io.Reader, options record.Options) (*record.Batch, error) {
 	var rounding roundingEvidence
 	batch, err := readImport(r, customerLayout(), options, record.Comparison{Holder: "user name or name", Unique: "user name", Alias: "IBAN", Meaning: "account number", Identify: func(text []byte, row bool) (record.Identity, error) {
 		in, _ := readCustomer(text) // the node names what is wrong
-		identity := record.Identity{ID: in.ID, Aliases: numbersByIBAN(in.Accounts)}
+		identity := record.Identity{ID: in.ID, Name: in.Name, Aliases: numbersByIBAN(in.Accounts)}
 		if username := session.MeantUsername(in.Username); username != "" {
 			identity.Holder, identity.Unique = username+"\n"+norm.NFC.String(in.Name), []string{username}
 		}
@@ -132,7 +132,7 @@ func ReadPartners(r io.Reader, options record.Options) (*record.Batch, error) {
 	return readImport(r, partnerLayout(), options, record.Comparison{Holder: "name", Unique: "fingerprint", Identify: func(text []byte, row bool) (record.Identity, error) {
 		var in api.Partner
 		_ = json.Unmarshal(text, &in) // the node names what is wrong
-		identity := record.Identity{ID: uint64(in.ID), Holder: in.Name}
+		identity := record.Identity{ID: uint64(in.ID), Holder: in.Name, Name: in.Name}
 		for _, f := range in.Fingerprints {
 			if sum, err := fingerprintOf(f); err == nil && !slices.Contains(identity.Unique, hex.EncodeToString(sum)) {
 				identity.Unique = append(identity.Unique, hex.EncodeToString(sum))

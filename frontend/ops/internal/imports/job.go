@@ -18,6 +18,7 @@ import (
 	"netbank/cluster/journal/command"
 	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/record"
+	"netbank/internal/textfile"
 )
 
 // Options describe one import.
@@ -153,7 +154,7 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 			}
 		})
 	}
-	lines := record.Lines(bufio.NewReaderSize(from, 256<<10), api.LineBytesMax)
+	lines := record.Lines(textfile.NewReader(bufio.NewReaderSize(from, 256<<10), textfile.Encoding{}), api.LineBytesMax)
 	n := 0
 	var refused error
 	for ctx.Err() == nil && lines.Scan() {
@@ -165,11 +166,7 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 			i.reject(n, fmt.Errorf("the line is too long; it may have at most %d bytes", api.LineBytesMax))
 			continue
 		}
-		text := lines.Text()
-		if n == 1 {
-			text = strings.TrimPrefix(text, "\ufeff") // the byte order mark with which some programs begin UTF-8 files
-		}
-		if text = strings.TrimSpace(text); text != "" {
+		if text := strings.TrimSpace(lines.Text()); text != "" {
 			j := source{line: n, text: []byte(text)}
 			j.id = idOf(j.text)
 			lock.Lock()

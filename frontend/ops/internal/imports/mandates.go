@@ -88,7 +88,7 @@ func ReadMandates(r io.Reader, options record.Options) (*MandateFile, error) {
 		}
 		f.numbers.add(a.Number)
 		id := journal.ImportedID(a.Number)
-		return record.Identity{ID: records, Unique: []string{string(id[:])}}, err
+		return record.Identity{ID: records, Name: a.CreditorName, Unique: []string{string(id[:])}}, err
 	}
 	batch, err := rounding.judge(readImport(r, mandateLayout(), options, record.Comparison{Unique: "agreement number", Identify: identify}))
 	if err != nil {
