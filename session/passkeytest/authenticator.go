@@ -124,7 +124,12 @@ func (a *Authenticator) Create(creation string) (string, error) {
 	object = append(append(object, 0x64), "none"...)
 	object = append(append(object, 0x67), "attStmt"...)
 	object = append(append(append(object, 0xa0), 0x68), "authData"...)
-	object = append(binary.BigEndian.AppendUint16(append(object, 0x59), uint16(len(data))), data...)
+	if len(data) < 256 { // CTAP2 asks for the shortest form of a length
+		object = append(object, 0x58, byte(len(data)))
+	} else {
+		object = binary.BigEndian.AppendUint16(append(object, 0x59), uint16(len(data)))
+	}
+	object = append(object, data...)
 	text, err := json.Marshal(map[string]any{
 		"id": encode(id), "rawId": encode(id), "type": "public-key", "clientExtensionResults": map[string]any{},
 		"response": map[string]any{"clientDataJSON": encode(a.client("webauthn.create", o.Challenge)), "attestationObject": encode(object)},
