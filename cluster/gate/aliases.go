@@ -12,7 +12,6 @@ type (
 	RoomSnapshot = pacing.RoomSnapshot // the state of a Room, for metrics and consoles
 	FlowCost     = pacing.FlowCost     // what the steps of a customer's flow cost in the core
 	Load         = pacing.Load         // a Gate's state, as a Room is told it
-	Usage        = pacing.Usage        // the seat time that calls have taken, and the work that they got done
 	CoreProfile  = pacing.CoreProfile  // what a Room has learned, for that of the next leader
 	Steps        = pacing.Steps        // what else can slow the line, besides the core
 	Step         = pacing.Step         // password checks or text messages

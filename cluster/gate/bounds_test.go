@@ -45,7 +45,7 @@ func TestEverythingIsBounded_WhateverCallersSay(t *testing.T) {
 
 	f := func(seats, want int) {
 		t.Helper()
-		g.SetCeiling(now, seats, nil)
+		g.setCeiling(now, seats, nil)
 		g.SetLimit(now, seats, nil)
 		if s := g.Snapshot(); s.Limit != want || s.Ceiling != want {
 			t.Errorf("%d seats: the limit is %d and the ceiling %d, want %d", seats, s.Limit, s.Ceiling, want)

@@ -117,7 +117,7 @@
 //	usage.go                totals of seat time and work
 //	concurrency_limit.go    the limit in force
 //	limit_*.go              the search for the concurrency limit; begin with limit_rules.go
-//	load.go, aliases.go     what the waiting room reads of the gate, and the room's types
+//	load.go                 what the waiting room reads of the gate
 //
 // # Reading on
 //

@@ -446,7 +446,7 @@ func step(t *rapid.T, o *observer, now Time, ticket *Ticket) {
 		n := rapid.IntRange(1, 24).Draw(t, "ceiling")
 		o.event(now, func(out []Decision) []Decision {
 			o.ceiling, o.limit = n, min(o.wished, n)
-			return o.g.SetCeiling(now, n, out)
+			return o.g.setCeiling(now, n, out)
 		})
 	case kind == 22:
 		c := anyConfig(t).withDefaults()

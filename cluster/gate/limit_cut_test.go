@@ -32,7 +32,7 @@ func TestDerivedCeiling_IsPassedWithinTheStatedCapacityAndTheOperatorsBound(t *t
 	f(delayedCore(CeilingMax, 60, func(started int) bool { return started%33 == 0 }), 140, 165)
 	g := delayedCore(CeilingMax, 60, nil)
 	f(g, 140, 165) // 47 a second for 3 s, and some to spare
-	g.SetCeiling(g.now, 70, nil)
+	g.setCeiling(g.now, 70, nil)
 	f(g, 70, 70)
 }
 

@@ -181,7 +181,7 @@ func TestLimitSearch_KeepsToTheCeiling_AndContinuesFromALimitSetByHand(t *testin
 	if limit := g.Snapshot().Limit; limit != 10 {
 		t.Errorf("limit %d, want the 10 that was set", limit)
 	}
-	g.SetCeiling(now, 2, nil)
+	g.setCeiling(now, 2, nil)
 	g.Tick(now+time.Hour, nil)
 	if limit := g.Snapshot().Limit; limit != 2 {
 		t.Errorf("limit %d, want the ceiling's 2", limit)

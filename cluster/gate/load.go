@@ -1,18 +1,18 @@
 package gate
 
-import "time"
+import "netbank/internal/waiting/pacing"
 
 // Load returns the state that the room uses.
-func (g *Gate) Load() Load {
-	return Load{
-		Seats: g.standing(), Taken: g.taken, SeatTime: time.Duration(g.seatTime()), Others: (g.brought[Express] + g.brought[Resolve]).weight(),
+func (g *Gate) Load() pacing.Load {
+	return pacing.Load{
+		Seats: g.standing(), Taken: g.taken, Others: (g.brought[Express] + g.brought[Resolve]).weight(),
 		Resolves: g.brought[Resolve].weight(), Unsent: g.unsent.weight(),
-		OtherQueue: g.queue.workOf[Express].weight(), OtherShare: g.shares[Express],
+		OtherQueue: g.queue.workOf[Express].weight(),
 		OtherRush:  g.queue.lengthOf[Express] > 0 && g.overloads[Express].later(g.now) > 0,
 		FlowQueue:  (g.queue.workOf[SignIn] + g.queue.workOf[Confirm]).weight(),
-		SignInHeld: 1, ConfirmHeld: 1, Usage: g.usage(),
-		Done: g.done, Wanted: g.wanted(), Halted: g.halted(), Stalls: g.stall,
-		Unasked: g.stalled && !g.breaker && g.own.calls+g.queue.length == 0, Sought: g.search.enabled, Climbs: g.search.climbing,
+		Ceiling:    g.reachable(),
+		Done:       g.done, Wanted: g.wanted(), Halted: g.halted(),
+		Unasked: g.stalled && !g.breaker && g.own.calls+g.queue.length == 0, Climbs: g.search.climbing,
 	}
 }
 
@@ -24,4 +24,12 @@ func (g *Gate) standing() int {
 		return g.limit.seats()
 	}
 	return max(min(g.search.best, g.limit.ceiling), int(g.estimate.seats+0.5))
+}
+
+// reachable returns the most seats that the gate may come to have.
+func (g *Gate) reachable() int {
+	if g.search.enabled {
+		return g.limit.ceiling
+	}
+	return g.limit.seats()
 }

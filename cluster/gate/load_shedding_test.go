@@ -99,7 +99,7 @@ func TestWaitDoesNotCountTheTimeWithoutALeader(t *testing.T) {
 	for ticket := Ticket(1); ticket <= seats; ticket++ {
 		g.Answer(Time(ticket), ticket, inCore, false, nil)
 	}
-	if got := g.Load().SeatTime; got > inCore*3/2 {
+	if got := time.Duration(g.seatTime()); got > inCore*3/2 {
 		t.Errorf("a seat is expected to be held for %v by calls that take %v", got, inCore)
 	}
 }

@@ -5,14 +5,13 @@ import (
 	"time"
 )
 
-func TestLoad_CountsSeatTimeAndWork(t *testing.T) {
+func TestLoad_CountsWork(t *testing.T) {
 	g := New(Config{Limit: 2})
 	for ticket := range Ticket(5) {
 		g.Offer(0, Offer{Ticket: ticket + 1, Class: Confirm, Weight: 1, Budget: time.Minute, LetIn: true}, nil)
 	}
 	g.Answer(100*time.Millisecond, 1, 100*time.Millisecond, false, nil)
-	want := Usage{At: 100 * time.Millisecond, Busy: 200 * time.Millisecond, Work: 1, Held: 1, Ceiling: 2}
-	if l := g.Load(); l.Usage != want || l.Done != 1 || l.FlowQueue != 2 {
+	if l := g.Load(); l.Ceiling != 2 || l.Done != 1 || l.FlowQueue != 2 {
 		t.Errorf("%+v", l)
 	}
 }

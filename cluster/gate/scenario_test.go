@@ -129,7 +129,7 @@ func (s *scenario) decide(f []string, options map[string]string) {
 	case "limit":
 		out = s.g.SetLimit(s.now, s.number(f[1]), out)
 	case "ceiling":
-		out = s.g.SetCeiling(s.now, s.number(f[1]), out)
+		out = s.g.setCeiling(s.now, s.number(f[1]), out)
 	case "breaker":
 		out = s.g.SetBreaker(s.now, f[1] == "on", out)
 	case "plan":
@@ -306,4 +306,9 @@ func (s *scenario) duration(word string) time.Duration {
 		s.t.Fatal(err)
 	}
 	return d
+}
+
+// setCeiling sets a ceiling that is not derived.
+func (g *Gate) setCeiling(now Time, seats int, out []Decision) []Decision {
+	return g.SetDerivedCeiling(now, seats, seats, 0, out)
 }

@@ -175,10 +175,6 @@ func (g *Gate) seat(slot int32, granted Time) {
 	g.own.calls++
 	g.own.work += e.cost
 	g.own.granted += int64(granted)
-	if e.metered() {
-		g.meter.calls++
-		g.meter.busy -= int64(granted)
-	}
 }
 
 // unseat frees a seat and removes its entry.
@@ -205,10 +201,6 @@ func (g *Gate) unseat(slot int32) {
 		g.own.calls--
 		g.own.work -= e.cost
 		g.own.granted -= int64(e.granted)
-	}
-	if e.metered() {
-		g.meter.calls--
-		g.meter.busy += int64(g.now)
 	}
 	g.leave(slot)
 }

@@ -36,7 +36,7 @@
 //	cluster/line_profile.go              what the room has learned, stored for the next leader
 //	cluster/line_waiting_room.go         Line, which is what every node knows; line_encoding.go sends it there
 //	cluster/journal/waiting_*.go         places and watermarks, and the commands Arrive, Enter and MoveLine
-//	cluster/gate/load.go, aliases.go     the core's load, and the names by which outside programs reach the pacing
+//	cluster/gate/load.go                 the core's load
 //	frontend/customer/waiting_room*.go   the admitted customer's cookie, taking a place and a turn, and the waiting page
 //	bench/sim/line*.go                   the same room and scheduler in the simulator
 //

@@ -60,8 +60,8 @@ func (c *capacityEstimate) observe(dt float64, l *Load) {
 	c.known = c.known || l.Done >= knownAfter
 	withAllSeats := max(c.work, 1) / max(c.busyTime, 1e-9)
 	upperBound := math.Inf(1)
-	if l.Usage.Ceiling > 0 && c.known {
-		upperBound = growthMaxSaturated * withAllSeats * max(float64(l.Usage.Ceiling)/seats, 1)
+	if l.Ceiling > 0 && c.known {
+		upperBound = growthMaxSaturated * withAllSeats * max(float64(l.Ceiling)/seats, 1)
 	}
 	if l.Climbs { // The seats were full and not the core, and the next limit will be twice as high.
 		withAllSeats *= 2

@@ -47,5 +47,4 @@
 // `make scorecard`, and read the difference.
 //
 // The package is pure: it uses no clock, goroutine, file, socket or random number. It imports no other package of netbank.
-// Package gate has aliases for its exported types, so their fields and methods are never renamed or removed.
 package pacing

@@ -13,37 +13,20 @@ type FlowCost struct {
 }
 
 // Load is the gate's state as the room is told it. Work is in debits. Other work is what belongs to no customer's flow: express
-// debits and the calls of Resolve. The room ignores SeatTime, OtherShare, Stalls, Sought, and all of Usage but its Ceiling.
+// debits and the calls of Resolve.
 type Load struct {
-	Seats      int           // The gate's concurrency limit, without the brief changes by which the gate searches for a better one.
-	Taken      int           // Seats in use.
-	SeatTime   time.Duration // The time for which a call of weight 1 holds its seat.
-	Others     float64       // Other work admitted so far, less what was dropped again.
-	Resolves   float64       // The part of Others that is work of Resolve.
-	Unsent     float64       // The part of Others that is debits which never reached the core, as when the journal rejects them.
-	OtherQueue float64       // The work of express debits that wait for a seat.
-	OtherShare float64       // The part of the seats that is guaranteed to express debits.
-	OtherRush  bool          // More express debits come than can wait, and many are refused.
-	FlowQueue  float64       // The work of flows that waits for a seat.
-	Again      float64       // Deprecated: the room ignores refused work.
-	Done       float64       // Work that the core has answered so far.
-	Wanted     bool          // Every seat is taken, or a call waits for one.
-	Halted     bool          // The core has stopped answering or cannot be reached.
-	Stalls     uint32        // How often the core has stopped answering.
-	Unasked    bool          // The core has stopped answering, and no call is left that could show that it is back.
-	Sought     bool          // The limit is adaptive.
-	Climbs     bool          // The gate's search is doubling the limit.
-	// Deprecated: these are 1. The room measures the capacity in the offers' own weights, so errors in them cancel out.
-	SignInHeld, ConfirmHeld float64
-	Usage                   Usage
-}
-
-// Usage is the seat time that calls have taken and the work that they got done, since the gate began. Balances and calls
-// of Resolve are left out, because they say little about debits.
-type Usage struct {
-	At      Time          // The time of the gate's last event.
-	Busy    time.Duration // The seat time, modulo 2^64.
-	Work    float64       // The sum of the calls' weights.
-	Held    float64       // The factor that converts Work to the unit of Load.Done. It is 1.
-	Ceiling int           // The most seats that the gate may come to have.
+	Seats      int     // The gate's concurrency limit, without the brief changes by which the gate searches for a better one.
+	Taken      int     // Seats in use.
+	Others     float64 // Other work admitted so far, less what was dropped again.
+	Resolves   float64 // The part of Others that is work of Resolve.
+	Unsent     float64 // The part of Others that is debits which never reached the core, as when the journal rejects them.
+	OtherQueue float64 // The work of express debits that wait for a seat.
+	OtherRush  bool    // More express debits come than can wait, and many are refused.
+	FlowQueue  float64 // The work of flows that waits for a seat.
+	Done       float64 // Work that the core has answered so far.
+	Wanted     bool    // Every seat is taken, or a call waits for one.
+	Halted     bool    // The core has stopped answering or cannot be reached.
+	Unasked    bool    // The core has stopped answering, and no call is left that could show that it is back.
+	Climbs     bool    // The gate's search is doubling the limit.
+	Ceiling    int     // The most seats that the gate may come to have.
 }

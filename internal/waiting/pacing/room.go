@@ -290,19 +290,11 @@ func (r *Room) Knocked(after time.Duration) {
 	r.arrived++
 }
 
-// Lets reports whether a called customer who has arrived may come in at once.
-//
-// Deprecated: the customer always may, because the gate's queue takes up those who are too many.
-func (r *Room) Lets(after time.Duration) bool { return true }
-
 // Came records that a customer who has Knocked has come in.
 func (r *Room) Came() {
 	r.typing.begin(1)
 	r.arrived = max(r.arrived-1, 0)
 }
-
-// Left records that n customers who have Knocked have left without coming in.
-func (r *Room) Left(n int) { r.arrived = max(r.arrived-float64(n), 0) }
 
 // Confirmed records that a customer has reached the confirmation; after is the time since the flow began.
 func (r *Room) Confirmed(after time.Duration) {

@@ -27,7 +27,7 @@ type visitors struct {
 func newVisitors(perSecond float64) *visitors {
 	return &visitors{
 		room: NewRoom(FlowCost{Confirm: 1}), parts: map[string]float64{}, thinks: 11 * time.Second, carries: perSecond,
-		load: Load{Seats: 10, Usage: Usage{Ceiling: 10}},
+		load: Load{Seats: 10, Ceiling: 10},
 	}
 }
 
@@ -212,17 +212,6 @@ func TestRoom_OpensAgainWhenNobodyWaits(t *testing.T) {
 	}
 }
 
-// Refused customers have usually left. While they counted as inside, nobody was called and the core stood empty.
-func TestRoom_GoesOnCallingAfterRefusals(t *testing.T) {
-	v := newVisitors(20)
-	v.pass(60, 100, 1)
-	before := v.inside
-	v.load.Again = 150
-	if v.pass(10, 100, 1); v.inside-before < 200 {
-		t.Errorf("%d customers came in within ten seconds; the core can serve 20 a second", v.inside-before)
-	}
-}
-
 func TestRoom_KeepsAShortQueueAndAFullCore(t *testing.T) {
 	for _, perSecond := range []float64{4, 20, 200} {
 		v := newVisitors(perSecond)
@@ -313,12 +302,12 @@ func TestRoom_NewLeaderAssumesThatManyAreInside(t *testing.T) {
 // long they wait, nor all look again at once because of that.
 func TestRoom_NewLeaderTellsPeopleAtOnceHowLongTheyWait(t *testing.T) {
 	r := NewRoom(FlowCost{Confirm: 1})
-	load := Load{Seats: 20, Taken: 20, SeatTime: 50 * time.Millisecond}
+	load := Load{Seats: 20, Taken: 20}
 	r.Pass(0, load, 1000, 0)
 	r.Close(Pace{PerSecond: 20})
 	for now := Time(0); now < 2*paceWarmUp*paceWindow; now += 10 * time.Millisecond {
 		if now > time.Second {
-			load.SeatTime, load.Done = time.Second, load.Done+0.2
+			load.Done += 0.2
 		}
 		r.Pass(now, load, 1000, 0)
 		if from, to, known := r.Pace().Wait(1000); !known || from > 50*time.Second || to < 50*time.Second {
@@ -477,7 +466,7 @@ func TestEverythingIsBounded_ARoomInRandomHistories(t *testing.T) {
 			}
 			load := Load{
 				Seats: rapid.IntRange(1, seatsMax).Draw(t, "seats"),
-				Taken: rapid.IntRange(0, seatsMax).Draw(t, "taken"), Usage: Usage{Ceiling: rapid.IntRange(0, seatsMax).Draw(t, "ceiling")},
+				Taken: rapid.IntRange(0, seatsMax).Draw(t, "taken"), Ceiling: rapid.IntRange(0, seatsMax).Draw(t, "ceiling"),
 				Done: rapid.Float64Range(0, 1e6).Draw(t, "done"), FlowQueue: rapid.Float64Range(0, 1e4).Draw(t, "queue"),
 				Climbs: rapid.Bool().Draw(t, "climbs"),
 				Others: float64(rapid.IntRange(0, 5000).Draw(t, "others")),
@@ -505,7 +494,7 @@ func TestEverythingIsBounded_ARoomInRandomHistories(t *testing.T) {
 
 func BenchmarkRoom(b *testing.B) {
 	r := NewRoom(FlowCost{Confirm: 1})
-	load := Load{Seats: 64, SeatTime: 50 * time.Millisecond}
+	load := Load{Seats: 64}
 	b.ReportAllocs()
 	now := Time(0)
 	for b.Loop() {
@@ -522,12 +511,8 @@ func TestRoom_LetsEveryCalledCustomerIn(t *testing.T) {
 	for range 400 {
 		v.room.Knocked(0)
 	}
-	if v.pass(0.1, 100, 1); !v.room.Lets(0) || v.room.Snapshot().Rate > 0 {
-		t.Errorf("with 400 who have knocked, Lets is %v, and %.0f more are called a second", v.room.Lets(0), v.room.Snapshot().Rate)
-	}
-	v.room.Left(400)
-	if v.pass(15, 100, 1); v.room.Snapshot().Rate < 10 {
-		t.Errorf("%.0f are called a second after they have left", v.room.Snapshot().Rate)
+	if v.pass(0.1, 100, 1); v.room.Snapshot().Rate > 0 {
+		t.Errorf("with 400 who have knocked, %.0f more are called a second", v.room.Snapshot().Rate)
 	}
 }
 

@@ -198,7 +198,7 @@ func TestRedirectShare_IsOfWhatResolveLeaves(t *testing.T) {
 		t.Helper()
 		r := pacing.NewRoom(pacing.FlowCost{Confirm: 1})
 		r.SetRedirectShare(0.5)
-		load := pacing.Load{Seats: 10, Taken: 10, SeatTime: 100 * time.Millisecond, Wanted: true, OtherRush: rush} // 100 a second
+		load := pacing.Load{Seats: 10, Taken: 10, Wanted: true, OtherRush: rush}
 		for now := gate.Time(0); now < 10*time.Second; now += 10 * time.Millisecond {
 			load.Done++
 			load.Others += resolves / 100
