@@ -21,16 +21,6 @@ type Channel struct {
 
 func (c Channel) full() bool { return c.Closed || c.Full || c.Wait >= FullFrom }
 
-// LimitsDebits reports whether the core has no room for more debits, or that is not known.
-//
-// Deprecated: a partner is held to the larger of its quota and its grant under any load.
-func (r *Report) LimitsDebits() bool { return r.Stale || r.CoreBusy && !r.DebitsSpare }
-
-// LimitsCreates reports whether the bank is busy, or that is not known.
-//
-// Deprecated: a partner is held to the larger of its quota and its grant under any load.
-func (r *Report) LimitsCreates() bool { return r.Stale || r.Busy }
-
 // Advice returns what a partner should do. mandates says that it may have mandates.
 func (r *Report) Advice(redirect, debit Channel, mandates bool) journal.Advice {
 	advice := r.adviceByLoad(redirect, debit, mandates)

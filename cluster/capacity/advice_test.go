@@ -68,7 +68,7 @@ func TestDebitsAreNotLimitedWhileTheyAreAdvised(t *testing.T) {
 	for bits := range 32 {
 		on := func(bit int) bool { return bits>>bit&1 != 0 }
 		r := Report{Stale: on(0), Load: Load{Busy: true, CoreBusy: on(1), SignIns: on(2), DebitsSpare: on(3)}}
-		if r.Advice(Channel{Closed: on(4)}, Channel{}, true) == journal.AdvicePreferMandate && r.LimitsDebits() {
+		if r.Advice(Channel{Closed: on(4)}, Channel{}, true) == journal.AdvicePreferMandate && (r.Stale || r.CoreBusy && !r.DebitsSpare) {
 			t.Errorf("%+v", r)
 		}
 	}

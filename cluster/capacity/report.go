@@ -141,17 +141,6 @@ func (r *Report) Outages() (all []Plan) {
 	return all
 }
 
-// Outage returns the first of Outages, or nil. The bank is not back at its end if another outage follows at once.
-func (r *Report) Outage() *Plan {
-	if r.Plan != nil && r.Plan.Outage {
-		return r.Plan
-	}
-	if i := slices.IndexFunc(r.Scheduled, func(p Plan) bool { return p.Outage }); i >= 0 {
-		return &r.Scheduled[i]
-	}
-	return nil
-}
-
 // Grant returns a partner's grant as of the report's age. Its Rate is 0 outside campaigns.
 func (r *Report) Grant(partner journal.PartnerID) Grant {
 	i, found := slices.BinarySearchFunc(r.Grants, partner, func(g Grant, p journal.PartnerID) int { return cmp.Compare(g.Partner, p) })

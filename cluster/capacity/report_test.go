@@ -44,7 +44,7 @@ func TestAnOldReportIsStaleButFollowsItsTimes(t *testing.T) {
 		Activations: []journal.Activation{{Plan: journal.Plan{Name: "spare-core"}, Start: 500, End: 2000}, {Plan: closed, Start: 5000, End: 6000}},
 		Campaigns:   []journal.Campaign{campaign(1, 0, 4000, journal.Step{From: 500, Granted: 9})},
 	}, 1000, Load{})
-	if made.Stale || made.Plan.Name != "spare-core" || made.Outage().Start != 5000 {
+	if made.Stale || made.Plan.Name != "spare-core" || made.Outages()[0].Start != 5000 {
 		t.Errorf("when it is made: %+v", made)
 	}
 	if r := made.AsOf(1000, false); !r.Stale {
@@ -53,10 +53,10 @@ func TestAnOldReportIsStaleButFollowsItsTimes(t *testing.T) {
 	if r := made.AsOf(2000, true); r.Stale || r.Age != time.Second || r.Plan != nil || r.Grant(1).Rate != 9 {
 		t.Errorf("after the first plan: %+v", r)
 	}
-	if r := made.AsOf(5000, true); !r.Stale || r.Plan == nil || r.Outage() != r.Plan || r.Grant(1).Rate != 0 {
+	if r := made.AsOf(5000, true); !r.Stale || r.Plan == nil || len(r.Outages()) == 0 || r.Grant(1).Rate != 0 {
 		t.Errorf("during the outage: %+v", r)
 	}
-	if r := made.AsOf(6000, true); r.Plan != nil || r.Outage() != nil {
+	if r := made.AsOf(6000, true); r.Plan != nil || len(r.Outages()) > 0 {
 		t.Errorf("after the outage: %+v", r)
 	}
 	if r := (Report{}).AsOf(1, true); !r.Stale {

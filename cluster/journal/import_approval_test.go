@@ -32,7 +32,7 @@ func TestImportApproval_RequestAndApprovalLastUntilTheNextNight(t *testing.T) {
 	b := newBankWithGuardedImports(t)
 	approved := func(n int, want bool) {
 		t.Helper()
-		if got := b.m.ApprovalOf(numberedDigest(-n), b.now) != nil; got != want {
+		if got := b.m.ApprovalOfChange(nil, numberedDigest(-n), b.now) != nil; got != want {
 			t.Errorf("value %d is approved: %v", n, got)
 		}
 	}
@@ -146,7 +146,7 @@ func TestRecordedJournalWithApprovedValues(t *testing.T) {
 		})
 	}
 	m := replayed(t, fixture)
-	if m.ApprovalOf(numberedDigest(-1), m.now) == nil || !slices.Equal(m.PhonesInDoubt(2), []CustomerID{'y'}) {
+	if m.ApprovalOfChange(nil, numberedDigest(-1), m.now) == nil || !slices.Equal(m.PhonesInDoubt(2), []CustomerID{'y'}) {
 		t.Error("the approval or the doubt is lost")
 	}
 }

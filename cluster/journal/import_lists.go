@@ -144,11 +144,6 @@ func (m *Machine) lastRejection(lists []wideningList, digests ...[]byte) (last u
 	return last
 }
 
-// ApprovalOf is ApprovalOfChange for a list that has only ListWidenings.values.
-func (m *Machine) ApprovalOf(value []byte, now Millis) []byte {
-	return m.ApprovalOfChange(nil, value, now)
-}
-
 // ApprovalOfChange returns the digest of an approval that holds for a change at the given time, or nil. value stands for the
 // change in ListWidenings.values.
 func (m *Machine) ApprovalOfChange(change *command.ListedChange, value []byte, now Millis) []byte {

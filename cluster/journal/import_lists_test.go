@@ -48,7 +48,7 @@ func TestImportApproval_ARemovalDuringAnUpgradeEndsItToo(t *testing.T) {
 			t.Fatalf("%T: %v", c, verdict)
 		}
 	}
-	if b.m.ApprovalOf(numberedDigest(-1), b.now) != nil || len(b.m.ImportApprovals(b.now)) > 0 {
+	if b.m.ApprovalOfChange(nil, numberedDigest(-1), b.now) != nil || len(b.m.ImportApprovals(b.now)) > 0 {
 		t.Error("the approval holds")
 	}
 }

@@ -134,9 +134,6 @@ func knownKey(public any) bool {
 	return false
 }
 
-// Cluster returns the id of the authority's cluster.
-func (a *Authority) Cluster() string { return a.cluster }
-
 // Certificate returns the authority's own certificate in DER. It is not secret.
 func (a *Authority) Certificate() []byte { return a.cert.Raw }
 

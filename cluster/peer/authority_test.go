@@ -77,7 +77,7 @@ func TestPrivateKeysLeaveThePackageOnlySealed(t *testing.T) {
 		}
 	}
 	a, err := OpenAuthority(sealer(1), sealedAuthority)
-	if err != nil || a.Cluster() != "main" || a.Fingerprint() != r.authority.Fingerprint() || !a.key.Equal(r.authority.key) {
+	if err != nil || a.cluster != "main" || a.Fingerprint() != r.authority.Fingerprint() || !a.key.Equal(r.authority.key) {
 		t.Fatalf("OpenAuthority = %v, %v", a, err)
 	}
 	opened, err := OpenIdentity(sealer(1), sealedIdentity)

@@ -54,7 +54,7 @@ var (
 
 	errWrongKey       = fmt.Errorf("%w: it lacks the last key of the coordinator's --kek-file, or names another --cluster; give it the coordinators' file and cluster ID, and start it again", ErrKeyRefused)
 	errKeyJoinOff     = fmt.Errorf("%w: the coordinator runs without --join-by-key; set it on all coordinators, or give the worker --join-token-file instead", ErrKeyRefused)
-	errKeyJoinUnknown = fmt.Errorf("%w: the coordinator runs netbank 0.3.0 or earlier, or this is not its --peer-addr; upgrade the coordinators first, or correct --join", ErrKeyRefused)
+	errKeyJoinUnknown = fmt.Errorf("%w: this is not the --peer-addr of a coordinator; correct --join", ErrKeyRefused)
 	errUnproved       = errors.New("peer: the other side has not proved that it has the key-encryption key; check that --join names this bank's coordinators")
 )
 

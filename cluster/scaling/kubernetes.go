@@ -21,9 +21,6 @@ const (
 	KubernetesConflictsMax = 3
 )
 
-// ServiceAccountDir is where a pod finds its service account.
-const ServiceAccountDir = kubeapi.AccountDir
-
 // Kubernetes runs workers as the replicas of a Deployment or StatefulSet, through its scale subresource, with one GET
 // and one PATCH. The PATCH contains the resource's version, so if two leaders act at the same time, one is refused. A
 // target that belongs to a HorizontalPodAutoscaler is not changed.
@@ -69,7 +66,7 @@ type KubernetesConfig struct {
 	Target    Target
 	Namespace string // empty: that of the service account
 	Server    string // https://HOST:PORT; empty: from KUBERNETES_SERVICE_HOST and _PORT
-	Dir       string // contains token, ca.crt and namespace; empty: ServiceAccountDir
+	Dir       string // contains token, ca.crt and namespace; empty: kubeapi.AccountDir
 }
 
 // NewKubernetes creates the provider. It does not contact the API server yet.

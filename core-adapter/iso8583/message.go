@@ -95,24 +95,6 @@ func (m *Message) Set(field int, value string) error { return set(m, field, valu
 // SetBytes is like Set, but takes bytes, which it copies.
 func (m *Message) SetBytes(field int, value []byte) error { return set(m, field, value) }
 
-// SetInt sets a fixed numeric field, with leading zeros.
-func (m *Message) SetInt(field int, value int64) error {
-	spec, ok := FieldSpec(field)
-	if !ok || spec.Prefix != 0 || spec.Kind != Digits {
-		return &Error{MTI: m.mti, Field: field, Found: "a number", Allowed: "fixed numeric fields of this wire only"}
-	}
-	var digits [42]byte
-	rest := value
-	for i := int(spec.Max) - 1; i >= 0; i-- {
-		digits[i] = '0' + byte(rest%10)
-		rest /= 10
-	}
-	if value < 0 || rest != 0 {
-		return &Error{MTI: m.mti, Field: field, Found: fmt.Sprintf("the number %d", value), Allowed: fmt.Sprintf("0 or more, of at most %d digits", spec.Max)}
-	}
-	return set(m, field, digits[:spec.Max])
-}
-
 // Check returns an error for the first required field that is missing, or if this wire does not have the message's
 // type.
 func (m *Message) Check() error {

@@ -178,29 +178,6 @@ func TestSetRefusesWhatTheTableForbids(t *testing.T) {
 	f(-1, "1", "this wire's table")
 }
 
-func TestSetIntFillsWithZerosAndRefusesWhatDoesNotFit(t *testing.T) {
-	var m Message
-	m.Reset(DebitRequest)
-	if err := m.SetInt(FieldAmount, 19900); err != nil || !m.Is(FieldAmount, "000000019900") {
-		t.Fatalf("%v, %q", err, m.Text(FieldAmount))
-	}
-	if n, ok := m.Int(FieldAmount); !ok || n != 19900 {
-		t.Fatalf("Int = %d, %v", n, ok)
-	}
-	f := func(field int, value int64) {
-		t.Helper()
-		if err := m.SetInt(field, value); !errors.Is(err, ErrFormat) {
-			t.Errorf("SetInt(%d, %d) = %v", field, value, err)
-		}
-	}
-	f(FieldAmount, -1)
-	f(FieldAmount, MaxMinor+1)
-	f(FieldSTAN, 1_000_000)
-	f(FieldAccount, 1) // not of fixed length
-	f(FieldRRN, 1)     // not numeric
-	f(5, 1)
-}
-
 func TestMessageWithoutARequiredFieldIsNotEncoded(t *testing.T) {
 	for _, v := range readVectors(t) {
 		l, _ := layoutOf(v.mti)

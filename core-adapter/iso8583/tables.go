@@ -141,10 +141,8 @@ const (
 	CodeNoAccount    = "14"
 	CodeReversed     = "21" // nothing was moved, and nothing will be: the reference was reversed
 	CodeUnknown      = "25" // in answer to an inquiry: never seen
-	CodeFormat       = "30" // a valid message, but not a valid request
 	CodeInsufficient = "51"
 	CodeOverLimit    = "61"
 	CodeUnavailable  = "91" // not done
-	CodeDuplicate    = "94" // in doubt: ask by inquiry
 	CodeSystemError  = "96" // in doubt
 )

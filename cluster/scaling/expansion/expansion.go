@@ -96,7 +96,6 @@ const (
 	LimitConnections
 	LimitMessages
 	LimitIdentityProvider
-	Limits = 6 // the number of those before LimitMessages
 )
 
 func (l Limit) String() string {
@@ -187,10 +186,7 @@ type Expansion struct {
 // New returns an Expansion for a new leadership.
 func New(c Config) *Expansion { return &Expansion{c: c} }
 
-// Refused reports that a Move could not be made, and why. It is tried again after a pause.
-func (e *Expansion) Refused(why string) { e.refused, e.changed = phrase.Untranslated(why), e.last }
-
-// Failed is Refused for an error, whose phrase it keeps.
+// Failed reports that a Move could not be made, and why. It is tried again after a pause.
 func (e *Expansion) Failed(err error) { e.refused, e.changed = phrase.Quote(err), e.last }
 
 // Look processes a sample. It returns the bottleneck, and the change that should be made.
