@@ -57,8 +57,6 @@ type bank struct {
 	ahead     atomic.Int64
 	compacted atomic.Uint64 // the last entry that has left the log
 	forgotten atomic.Uint64 // the last entry whose events the feed has lost
-	old       atomic.Bool   // a coordinator has not been upgraded
-	mixed     atomic.Bool   // one has version 0.3.0
 }
 
 func openBank(t *testing.T, dir string) *bank {
@@ -74,8 +72,6 @@ func newBank(t *testing.T) *bank { return openBank(t, t.TempDir()) }
 func (b *bank) Now() journal.Millis {
 	return journal.MillisOf(time.Now()) + journal.Millis(b.ahead.Load())
 }
-
-func (b *bank) Upgraded(uint32) bool { return !b.mixed.Load() }
 
 func (b *bank) pass(d time.Duration) { b.ahead.Add(d.Milliseconds()) }
 
@@ -95,11 +91,8 @@ func (b *bank) Committed(after uint64, bytesMax int) ([]replica.LogEntry, error)
 }
 
 func (b *bank) Submit(c *journal.Command, _ time.Time) (journal.Result, error) {
-	if b.old.Load() && journal.VersionOf(c) >= journal.VersionArchive {
-		return journal.Result{Verdict: journal.NotUpgraded}, nil
-	}
 	c.Id = []byte(rand.Text()[:16])
-	batch := &journal.Batch{Version: journal.VersionOf(c), StampMs: int64(b.Now()), Commands: []*journal.Command{c}}
+	batch := &journal.Batch{Version: journal.VersionNewest, StampMs: int64(b.Now()), Commands: []*journal.Command{c}}
 	outcome, err := b.Propose(must(batch.MarshalVT())).Wait()
 	if err != nil {
 		return journal.Result{}, err

@@ -93,7 +93,7 @@ func (a *Archive) putPart(ctx context.Context, p part, body []byte) error {
 	if _, err := a.admit(ctx, generationOf(p.stream).journal); err != nil {
 		return err
 	}
-	//lint:ignore SA1019 S2 is part of the archive's format, which older releases must read too.
+	//lint:ignore SA1019 S2 is part of the archive's format.
 	body = s2.Encode(nil, body)
 	encrypted, size, err := a.encrypt(p.name(), p.key, bytes.NewReader(body), int64(len(body)))
 	if err != nil {

@@ -69,26 +69,13 @@ func (a *Archive) heads(ctx context.Context, g generation, only listRange) (all 
 	return all, err
 }
 
-// putHead writes a head. With legacy, it also replaces that of version 0.3.0, if there is one and the storage allows it.
-// Otherwise coordinators of that version would report that the archive is not written.
-func (a *Archive) putHead(ctx context.Context, g generation, h head, legacy bool) error {
+func (a *Archive) putHead(ctx context.Context, g generation, h head) error {
 	h.MACs = a.headMACs(g, h)
 	text, err := json.Marshal(h)
 	if err != nil {
 		return err
 	}
-	line := headLine(text)
-	if err := a.put(ctx, g.headFile(h), line); err != nil || !legacy {
-		return err
-	}
-	name := g.file(legacyHeadName)
-	_ = a.do(ctx, name, a.timeout, func(ctx context.Context, progress func()) error {
-		if err := a.store.stat(ctx, name); err != nil {
-			return err
-		}
-		return a.store.put(ctx, name, bytes.NewReader(line), int64(len(line)), progress)
-	})
-	return nil
+	return a.put(ctx, g.headFile(h), headLine(text))
 }
 
 // getHead returns the newest head, whichever version wrote it. With ErrDamaged, it returns what the name tells.

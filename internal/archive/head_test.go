@@ -7,36 +7,29 @@ import (
 	"time"
 )
 
-func TestLeadershipGoesBackAndForthWithVersion030(t *testing.T) {
+func TestHeadOfVersion030IsReadAndThenRemoved(t *testing.T) {
 	t.Parallel()
 	a, b := inDirectory(t), newBank(t)
-	b.mixed.Store(true)
 	c := b.start(t, a, true)
 	c.parts(t, 1)
 	g := generationOf(c.writer.Status().Generation)
 	legacy := g.file(legacyHeadName)
-	for range 2 {
-		c.stop()
-		b.commit(3)
-		old := must(c.writer.resume(t.Context())) // that version writes the same parts, and only its own head
-		if err := old.putEntries(t.Context(), must(b.Committed(old.head.Index, PartBytesMax))); err != nil {
-			t.Fatal(err)
-		}
-		os.WriteFile(a.path(legacy), headLine(must(json.Marshal(old.head))), 0o600)
-		if h := must(a.getHead(t.Context(), g)); h.Index != b.LogPosition().Applied {
-			t.Errorf("this version sees %+v", h)
-		}
-		c = b.start(t, a, true)
-		c.parts(t, 1)
-		if h := must(a.readHead(t.Context(), legacy, head{})); h.Index != b.LogPosition().Applied {
-			t.Errorf("version 0.3.0 sees %+v", h)
-		}
+	c.stop()
+	b.commit(3)
+	old := must(c.writer.resume(t.Context())) // that version writes the same parts, and only its own head
+	if err := old.putEntries(t.Context(), must(b.Committed(old.head.Index, PartBytesMax))); err != nil {
+		t.Fatal(err)
 	}
-	b.mixed.Store(false)
+	os.WriteFile(a.path(legacy), headLine(must(json.Marshal(old.head))), 0o600)
+	if h := must(a.getHead(t.Context(), g)); h.Index != b.LogPosition().Applied {
+		t.Errorf("this version sees %+v", h)
+	}
+	c = b.start(t, a, true)
+	c.parts(t, 1)
 	eventually(t, "the old head goes", func() bool { return len(files(a, legacyHeadName)) == 0 })
 	c.stop()
 	if b.isWhole(t, a); len(files(a, "snapshots/*")) != 1 {
-		t.Error("a change of the leader has cost a snapshot")
+		t.Error("the old head has cost a snapshot")
 	}
 }
 

@@ -36,13 +36,12 @@ func (t *term) periodically(ctx context.Context, task task, f func() error) {
 	})
 }
 
-// removeOldHeads works until ctx is done. Once it is not kept up, the head of version 0.3.0 goes too: a restore by that version
-// would conclude from it that the bank has stopped.
+// removeOldHeads works until ctx is done. A head that version 0.3.0 has left goes too, once there is a newer one.
 func (t *term) removeOldHeads(ctx context.Context) {
 	a, legacy := t.archive, t.generation.file(legacyHeadName)
 	t.periodically(ctx, taskHeads, func() error {
 		err := a.removeHeads(ctx, t.generation, math.MaxUint64)
-		if old, unread := a.readHead(ctx, legacy, head{}); err == nil && unread == nil && t.Node.Upgraded(journal.VersionRestore) {
+		if old, unread := a.readHead(ctx, legacy, head{}); err == nil && unread == nil {
 			if h, unread := a.getHead(ctx, t.generation); unread == nil && h.name() != old.name() {
 				err = a.remove(ctx, legacy)
 			}

@@ -38,7 +38,7 @@ func (s *scene) oldTime() journal.Millis { return journal.MillisOf(time.Now().Ad
 func (s *scene) runOld(seconds int) {
 	for range seconds {
 		time.Sleep(IdleHeadEvery)
-		must(0, s.old.putHead(context.Background(), oldGeneration, head{Index: 1, At: s.oldTime()}, false))
+		must(0, s.old.putHead(context.Background(), oldGeneration, head{Index: 1, At: s.oldTime()}))
 	}
 }
 

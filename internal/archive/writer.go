@@ -39,7 +39,6 @@ const (
 // Node is the coordinator whose journal is archived. *cluster.Node implements it.
 type Node interface {
 	Leading() bool
-	Upgraded(version uint32) bool
 	Now() journal.Millis
 	LogPosition() cluster.LogPosition
 	Committed(after uint64, bytesMax int) ([]replica.LogEntry, error)
@@ -332,8 +331,6 @@ func (w *Writer) claim(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case result.Verdict == journal.NotUpgraded:
-		return errors.New("the archive begins when all coordinators have been upgraded")
 	case result.Verdict != journal.Done && result.Verdict != journal.Repeated:
 		return fmt.Errorf("the journal has refused the archive: %v", result.Verdict)
 	}
@@ -456,7 +453,7 @@ func (t *term) advance(ctx context.Context, until journal.Millis) error {
 	})
 	if time.Duration(now-h.At)*time.Millisecond >= t.every*(IdleHeadEvery/PartEvery) || h.Needs != t.head.Needs { // At is 0 after new entries
 		h.At, h.Keys = max(now, h.At+1), t.archive.presentKeys()
-		if err := t.archive.putHead(ctx, t.generation, h, !t.Node.Upgraded(journal.VersionRestore)); err != nil {
+		if err := t.archive.putHead(ctx, t.generation, h); err != nil {
 			return err
 		}
 		t.head, t.written = h, append(t.written[max(len(t.written)-1, 0):], h)

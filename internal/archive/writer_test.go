@@ -287,17 +287,6 @@ func TestFollowerSaysThatItDoesNotSeeTheArchive(t *testing.T) {
 	shares.fails(t, "the newest that it sees")
 }
 
-func TestArchiveWaitsForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	a, b := inDirectory(t), newBank(t)
-	b.old.Store(true)
-	c := b.start(t, a, true)
-	c.fails(t, "upgraded")
-	b.old.Store(false)
-	c.parts(t, 1)
-	b.holds(t, a, "")
-}
-
 func TestIdleBankWritesNoPartsAndReachesThePresent(t *testing.T) {
 	t.Parallel()
 	a, b := inDirectory(t), newBank(t)
