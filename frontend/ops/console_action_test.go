@@ -41,7 +41,7 @@ func (c drainable) DrainNode(ctx context.Context, node journal.NodeID, on bool, 
 	return c.fakeCluster.DrainNode(ctx, node, on, operator, reason)
 }
 
-// actionBank is a port whose operators have certificates, and whose settings and payments are in real journals.
+// actionBank is a port whose operators have certificates, and whose settings and payments are in a real journal.
 type actionBank struct {
 	*journalBank
 	levers   *fakeSettings
@@ -51,7 +51,9 @@ type actionBank struct {
 
 func newActionBank(t *testing.T) *actionBank {
 	a := &actionBank{journalBank: newJournalBank(t), levers: newFakeSettings(), cluster: three()}
+	a.levers.m = a.m
 	h := changedPort(t, io.Discard, nil, drainable{a.cluster}, func(c *Config) {
+		c.Operators = a
 		c.Plans, c.Campaigns = fakePlanner{a.journalBank, a.levers}, a.journalBank
 		c.Bank, c.Records, c.Levers, c.Tokens, c.ClientCertificates = a.journalBank, a.journalBank, a.levers, nil, true
 		c.InDoubt = func(max int) ([]journal.Payment, error) { return a.m.InDoubt(max), nil }
@@ -59,6 +61,11 @@ func newActionBank(t *testing.T) *actionBank {
 	a.ann, a.bob = newTab(t, h, "ann"), newTab(t, h, "bob")
 	return a
 }
+
+func (a *actionBank) CatchUp(time.Duration) bool            { return true }
+func (a *actionBank) Operators() *journal.Operators         { return a.m.Operators() }
+func (a *actionBank) Requests() []journal.Request           { return a.m.AllRequests(a.now) }
+func (a *actionBank) SignedOut(journal.ConsoleSession) bool { return false }
 
 // preview opens the preview of an action, given as NAME?FIELDS.
 func (b *tab) preview(action string) *tab {
@@ -89,7 +96,8 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 			b.header.Set("Accept-Language", language)
 			form := b.open("/actions/" + action).shows(200).text()
 			b.preview(action).shows(200, map[string]string{"en": english, "zh-CN": chinese}[language])
-			if english := englishOn(b.page); language == "zh-CN" && english != "" {
+			quotesRequest := strings.HasPrefix(name, "approve-") // whose detail the journal has in English
+			if english := englishOn(b.page); language == "zh-CN" && english != "" && !quotesRequest {
 				t.Errorf("%s in Chinese shows: %s", action, english)
 			}
 			if found := key.FindString(form + b.text()); found != "" {
@@ -152,7 +160,7 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 	f(customers, "end-block?username=wang&block=2", "it is over", "Customer 7 is not blocked", "客户 7 未被冻结")
 	f(customers, "unlock?username=wang", "called back", "wrong attempts of customer 7", "客户 7 的错误尝试记录")
 	f(customers, "reset-code?username=wang", "forgotten", "Mandates and passkeys stay", "代扣授权和通行密钥保持不变")
-	f(customers, "recover?username=wang&phone=%2B8613900005678&authenticator=none&unblock=yes", "theft", "The authenticator is removed", "身份验证器将被删除")
+	f(customers, "recover?username=wang&phone=%2B8613900005678&authenticator=none&end-block=1", "theft", "The authenticator is removed", "身份验证器将被删除")
 	f(customers, "recover?username=wang&end-block=2", "theft", "is signed out", "客户 7")
 	customers.shows(200, "1234 5678 9012")
 	table, err := os.ReadFile("internal/console/action_table.go")
@@ -167,12 +175,13 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 	}
 
 	var audit []string
-	for _, act := range slices.Concat(a.levers.m.Acts(99), a.m.Acts(99)[1:]) {
+	for _, act := range a.m.Acts(99)[1:] {
 		audit = append(audit, strings.NewReplacer("certificate ", "", `"`, "").Replace(act.Verb+" "+act.Operator+" "+act.Approver+": "+act.Reason))
 	}
 	if got := strings.Join(append(audit, a.cluster.asked...), "\n"); got != `workers ann : sale on 11 November
 workers-proposed ann : it's over
 workers ann bob: it's over
+request-approve bob : agreed
 level ann : 双十一
 policy ann : load test
 policy ann : sale
@@ -180,6 +189,7 @@ policy ann : --slow core
 policy ann : <b>$HOME</b> `+"`x`"+` y
 plan-proposed ann : core
 plan ann bob: core
+request-approve bob : agreed
 plan-deactivate ann : done
 notice-publish ann : outage
 notice-withdraw ann : over
@@ -188,6 +198,7 @@ campaign-cancel ann : off
 resolve ann : ticket 1
 resolve-proposed ann : ticket 2
 resolve ann bob: ticket 2
+request-approve bob : checked
 close-disagreement ann : refunded
 drain 2 true certificate "ann" kernel
 drain 2 false certificate "ann" kernel` {

@@ -99,7 +99,8 @@ func TestStatusExitsWith0OnlyWhenTheNodeIsReady(t *testing.T) {
 	if lines := strings.Count(out, "\n"); lines > 24 {
 		t.Errorf("%d lines are more than a screen:\n%s", lines, out)
 	}
-	v.Ready, v.Verdict, v.Advice, v.Checks[0] = false, "Payments are not getting through", []string{"the core is gone; ask them"}, ops.Checked{Name: "core", What: "gone"}
+	v.Ready, v.Verdict, v.Checks[0] = false, "Payments are not getting through", ops.Checked{Name: "core", What: "gone"}
+	v.Conditions = []ops.Condition{{Text: "the core is gone; ask them"}}
 	code, out, said = newNode(t, 200, v).try(t, "", false, "status")
 	if code != 75 || !strings.Contains(out, "! the core is gone; ask them") || !strings.Contains(out, "[-] core") || said != "netbank: the node is not ready for customers\n" {
 		t.Errorf("%d\n%s\n%s", code, out, said)

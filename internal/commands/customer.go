@@ -142,7 +142,7 @@ func (t *terminal) printRemaining(v *ops.CustomerState) {
 	t.printMandates(v.Mandates)
 }
 
-// numbered follows the reason of a block or lock. Nodes of earlier versions send no number.
+// numbered follows the reason of a block or lock. A summary has no number.
 func numbered(noun string, number uint64) string {
 	if number == 0 {
 		return ""

@@ -153,7 +153,5 @@ func (t *terminal) printHoldAfter(r *reconciliation) {
 		} else if !comparedInFull(r.Report) {
 			t.say(`This file covers nothing, because some lines were not compared or have warnings. Get a better one, or use "netbank hold release".`)
 		}
-	case l.Restored != nil: // a node of an earlier version
-		t.say("The bank is still restored, not reconciled, and holds debits and refunds.")
 	}
 }

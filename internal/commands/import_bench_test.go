@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"netbank/frontend/ops"
+	"netbank/frontend/record"
 )
 
 // BenchmarkImport measures the command's own time and memory: the node is simulated, and only counts lines. In "scattered",
@@ -28,7 +29,7 @@ func BenchmarkImport(b *testing.B) {
 		`","phone":"+86138%08[1]d","name":"王小雨","accounts":[{"number":"6222%015[1]d","currency":"CNY","label":"储蓄账户"}]}` + "\n"
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n := 0
-		for lines := ops.Lines(r.Body); lines.Scan(); {
+		for lines := record.Lines(r.Body, ops.LineBytesMax); lines.Scan(); {
 			n++
 		}
 		fmt.Fprintf(w, `{"imported":%d}`, n)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"netbank/frontend/ops"
+	"netbank/frontend/record"
 )
 
 func TestProgress_SaysHowLongTheRestWillTake(t *testing.T) {
@@ -105,7 +106,7 @@ func TestImportNamesLinesOfTheFileAndStrictChangesNothing(t *testing.T) {
 	// This node rejects the customers called bad.
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var out ops.Imported
-		for lines, n := ops.Lines(r.Body), 1; lines.Scan(); n++ {
+		for lines, n := record.Lines(r.Body, ops.LineBytesMax), 1; lines.Scan(); n++ {
 			if !strings.Contains(lines.Text(), `"bad`) {
 				out.Imported++
 				continue

@@ -88,7 +88,7 @@ func (i *importCommand) sendRecords(ctx context.Context, path string, batch *rec
 }
 
 // inFile adds to faults what the node has said about lines of the upload, at their places in the file. The node has counted
-// more than it has listed if there are very many, or if it runs an older version.
+// more than it has listed if there are very many.
 func inFile(faults *record.Faults, batch *record.Batch, texts []string, count int) error {
 	faults.Count += count - len(texts)
 	if len(texts) == 0 {

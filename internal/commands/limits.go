@@ -25,9 +25,6 @@ The bank's limits hold for each customer, beside the limits of mandates and the 
 They are kept in the journal and apply on every node at once. Days begin at midnight in the bank's time zone. Refunds are not limited.`
 }
 
-// noLimits is what status and limits show say about a bank without limits.
-const noLimits = "none, so a passkey pays any amount; to set some, see `netbank limits set --help`"
-
 type limitsShow struct{ reading }
 
 // Run prints the limits.
@@ -58,7 +55,7 @@ func (t *terminal) printLimits(v *ops.BankLimits) {
 		t.say("there are more customers than could be counted in time")
 	}
 	if !some {
-		t.say("the bank's limits: %s", noLimits)
+		t.say("the bank's limits: none, so a passkey pays any amount; to set some, see `netbank limits set --help`")
 	}
 }
 

@@ -17,7 +17,6 @@ type payments struct {
 	List    paymentsList    `cmd:"" default:"withargs" help:"List them (the default)."`
 	Find    paymentsFind    `cmd:"" help:"Find payments by the shop's order number, the core's reference or the customer."`
 	Resolve paymentsResolve `cmd:"" help:"End a payment in doubt, once the core's operators have said what became of it."`
-	Approve paymentsApprove `cmd:"" hidden:"" help:"Approve another operator's decision about a payment."`
 }
 
 // Help is what `netbank payments --help` says first.

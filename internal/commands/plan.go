@@ -20,7 +20,6 @@ type planCommand struct {
 	Delete     planDelete     `cmd:"" help:"Delete a stored plan."`
 	Preview    planPreview    `cmd:"" help:"Show what a plan would change."`
 	Activate   planActivate   `cmd:"" help:"Put a plan in force, at once or at a given time."`
-	Approve    planApprove    `cmd:"" hidden:"" help:"Approve another operator's activation."`
 	Deactivate planDeactivate `cmd:"" help:"End the active plan, or call off a scheduled one, with its prolongations."`
 }
 
@@ -174,20 +173,6 @@ func (c *planActivate) Run(t *terminal) error {
 	}
 	request.Fence = all.Fence
 	return c.change(t, "/api/v1/plans/"+url.PathEscape(c.Name)+"/activate", request, nil)
-}
-
-type planApprove struct{ changeCommand }
-
-// Run approves the activation that waits.
-func (c *planApprove) Run(t *terminal) error {
-	all, _, err := c.fetchPlans()
-	if err != nil {
-		return err
-	}
-	if all.Pending == nil {
-		return errors.New("no activation waits for approval; if `netbank audit` shows that it was dropped, ask again")
-	}
-	return c.change(t, fmt.Sprintf("/api/v1/activations/%d/approve", all.Pending.Number), ops.ReasonRequest{Reason: c.Reason}, nil)
 }
 
 type planDeactivate struct {

@@ -138,9 +138,6 @@ func (c *policySet) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	if c.RedirectShare != nil && now.RedirectShare == 0 {
-		return usage("this node runs a release without a redirect share; upgrade all coordinators first")
-	}
 	next := ops.PolicyRequest{Fence: now.Version, Shares: now.Shares, Weights: now.Weights, Seats: now.Seats, Closed: now.Closed, Reason: c.Reason, RedirectShare: c.RedirectShare}
 	next.CoreCapacity = c.CoreCapacity
 	next.ProviderRate = c.ProviderRate

@@ -178,7 +178,7 @@ func (c *reconcileCommand) read(t *terminal, period *reconcile.Period) (*reconci
 	return file, nil
 }
 
-// payments implements reconcile.Payments. A node of version 0.1.0 would ignore the range, but it has refused the command before.
+// payments implements reconcile.Payments.
 func (c *reconcileCommand) payments(since, until time.Time, f func(*ops.Payment)) error {
 	ctx, giveUp := context.WithCancel(context.Background())
 	defer giveUp()
@@ -209,9 +209,7 @@ func (c *reconcileCommand) list(done *reconciliation, period reconcile.Period, b
 	if done.Distrusted != "" {
 		body.File = "--force " + body.File // for the audit log
 	}
-	if basis.Reopens {
-		body.Written = period.Written
-	}
+	body.Written = period.Written
 	if basis.Awaited != nil {
 		body.Conclusive, body.Agreed = len(done.Warnings) == 0 && !done.EndsInGap, done.Agreed[:min(len(done.Agreed), ops.DifferencesMax)]
 	}
@@ -219,7 +217,7 @@ func (c *reconcileCommand) list(done *reconciliation, period reconcile.Period, b
 		if err := c.afterRestore(&body, period, done.Report); err != nil {
 			return err
 		}
-		if body.Covers != nil && basis.Awaited != nil { // earlier versions refuse the field
+		if body.Covers != nil {
 			body.Covers.Counted = c.Count != nil
 		}
 	}

@@ -110,7 +110,6 @@ func TestResolveNeedsExactlyOneOutcome(t *testing.T) {
 	f(64, "", "resolve")
 	f(64, "", "resolve", "--paid", "--not-charged")
 	f(0, `{"outcome":"paid","reason":"x","approval":true}`, "resolve", "--paid", "--approval")
-	f(0, `{"outcome":"not-charged","reason":"x"}`, "approve", "--not-charged")
 }
 
 // The reversal is decided between the preview and the operator's answer.

@@ -8,32 +8,6 @@ import (
 	"netbank/frontend/ops"
 )
 
-// resolveFlags has what both operators say about a payment in doubt.
-type resolveFlags struct {
-	changeFlags
-	Payment    string `arg:"" help:"The payment's ID."`
-	Paid       bool   `help:"The core has debited the payment, and the debit stands."`
-	NotCharged bool   `help:"The core has not debited the payment, or has reversed the debit."`
-}
-
-func (d *resolveFlags) decide(t *terminal, node operator, verb string, body ops.ResolveRequest) error {
-	if d.Paid == d.NotCharged {
-		return usage("give either --paid or --not-charged, as the core's records say")
-	}
-	body.Outcome, body.Reason = ops.OutcomeNotCharged, d.Reason
-	if d.Paid {
-		body.Outcome = ops.OutcomePaid
-	}
-	c := changeCommand{operator: node, changeFlags: d.changeFlags}
-	return c.change(t, "/api/v1/payments/"+url.PathEscape(strings.TrimSpace(d.Payment))+"/"+verb, body, func(done *ops.Change) error {
-		// A reversal may have been decided while the operator read the question.
-		if !d.Yes {
-			t.printWarnings(done)
-		}
-		return nil
-	})
-}
-
 func (t *terminal) printWarnings(c *ops.Change) {
 	for _, line := range c.Effect {
 		if strings.HasPrefix(line, ops.Warning) {
@@ -43,11 +17,14 @@ func (t *terminal) printWarnings(c *ops.Change) {
 }
 
 type paymentsResolve struct {
-	resolveFlags
-	Approval bool   `help:"Wait until a second operator approves."`
-	Mandate  string `help:"Of a debit that a restore has lost: its mandate." placeholder:"ID"`
-	Customer string `help:"Of another payment whose payer a restore has lost: the customer. Can also be given after it is settled." placeholder:"USERNAME"`
-	Account  string `help:"The account that the core has debited, if that customer has several in the currency." placeholder:"NUMBER"`
+	changeFlags
+	Payment    string `arg:"" help:"The payment's ID."`
+	Paid       bool   `help:"The core has debited the payment, and the debit stands."`
+	NotCharged bool   `help:"The core has not debited the payment, or has reversed the debit."`
+	Approval   bool   `help:"Wait until a second operator approves."`
+	Mandate    string `help:"Of a debit that a restore has lost: its mandate." placeholder:"ID"`
+	Customer   string `help:"Of another payment whose payer a restore has lost: the customer. Can also be given after it is settled." placeholder:"USERNAME"`
+	Account    string `help:"The account that the core has debited, if that customer has several in the currency." placeholder:"NUMBER"`
 }
 
 // Help is what `netbank payments resolve --help` says first.
@@ -67,23 +44,19 @@ With --approval, and always if the node requires approval, nothing happens until
 
 // Run ends the payment, or proposes that.
 func (c *paymentsResolve) Run(t *terminal, p *payments) error {
-	return c.decide(t, p.operator, "resolve", ops.ResolveRequest{Approval: c.Approval, Mandate: c.Mandate, Customer: c.Customer, Account: c.Account})
-}
-
-type paymentsApprove struct {
-	resolveFlags
-}
-
-// Help is what `netbank payments approve --help` says first.
-func (*paymentsApprove) Help() string {
-	return `Examples:
-  netbank payments approve 019ab0c4-5b7e-7c3a-9d2f-0123456789ab --not-charged --reason "checked with the core"
-
-"netbank status" shows the decisions that wait. Name the same outcome as the first operator, and use a client certificate of your own: all who use only
-the token count as one operator.`
-}
-
-// Run approves the decision.
-func (c *paymentsApprove) Run(t *terminal, p *payments) error {
-	return c.decide(t, p.operator, "approve", ops.ResolveRequest{})
+	if c.Paid == c.NotCharged {
+		return usage("give either --paid or --not-charged, as the core's records say")
+	}
+	body := ops.ResolveRequest{Outcome: ops.OutcomeNotCharged, Reason: c.Reason, Approval: c.Approval, Mandate: c.Mandate, Customer: c.Customer, Account: c.Account}
+	if c.Paid {
+		body.Outcome = ops.OutcomePaid
+	}
+	node := changeCommand{operator: p.operator, changeFlags: c.changeFlags}
+	return node.change(t, "/api/v1/payments/"+url.PathEscape(strings.TrimSpace(c.Payment))+"/resolve", body, func(done *ops.Change) error {
+		// A reversal may have been decided while the operator read the question.
+		if !c.Yes {
+			t.printWarnings(done)
+		}
+		return nil
+	})
 }

@@ -41,7 +41,7 @@ func TestRestoreIsRefusedOnlyForAKeyThatASecretNeeds(t *testing.T) {
 		put := &journal.Command{Id: []byte(rand.Text()[:16]), Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
 			Id: 1, Username: "customer", Name: "A", Locale: "en", PasswordSealed: under.Seal(session.PasswordPurpose(1), []byte("hash")),
 		}}}
-		batch, err := (&journal.Batch{Version: journal.VersionOf(put), StampMs: time.Now().UnixMilli(), Commands: []*journal.Command{put}}).MarshalVT()
+		batch, err := (&journal.Batch{Version: journal.VersionNewest, StampMs: time.Now().UnixMilli(), Commands: []*journal.Command{put}}).MarshalVT()
 		check(err)
 		_, err = node.Propose(batch).Wait()
 		check(err)

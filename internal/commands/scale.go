@@ -30,11 +30,10 @@ var problemFor = scaling.CallTimeout
 const targetSet = "The target is set."
 
 type scaleCommand struct {
-	Out     scaleOut     `cmd:"" help:"Add workers."`
-	In      scaleIn      `cmd:"" help:"Remove workers, without failing a request."`
-	Level   scaleLevel   `cmd:"" help:"Choose the ceiling on seats (calls to the core at a time): normal, reserve or emergency."`
-	Approve scaleApprove `cmd:"" hidden:"" help:"Approve another operator's request."`
-	Status  scaleStatus  `cmd:"" help:"Show the target, how many workers run, and the bottleneck."`
+	Out    scaleOut    `cmd:"" help:"Add workers."`
+	In     scaleIn     `cmd:"" help:"Remove workers, without failing a request."`
+	Level  scaleLevel  `cmd:"" help:"Choose the ceiling on seats (calls to the core at a time): normal, reserve or emergency."`
+	Status scaleStatus `cmd:"" help:"Show the target, how many workers run, and the bottleneck."`
 }
 
 // Help is what `netbank scale --help` says first.
@@ -351,38 +350,6 @@ func (c *scaleLevel) Run(t *terminal) error {
 	return c.change(t, "/api/v1/scale/level", body, nil)
 }
 
-type scaleApprove struct {
-	changeCommand
-	Lever string `arg:"" enum:"workers,level" help:"What to approve: workers or level."`
-}
-
-// Help is what `netbank scale approve --help` says first.
-func (*scaleApprove) Help() string {
-	return `Examples:
-  netbank scale status
-  netbank scale approve workers --reason "it is needed"
-
-"netbank scale status" shows which requests wait. A request expires after an hour. Nobody can approve their own.`
-}
-
-// Run approves the pending request.
-func (c *scaleApprove) Run(t *terminal) error {
-	s, _, err := c.fetchScale()
-	if err != nil {
-		return err
-	}
-	pending := s.Workers.Pending
-	if c.Lever == "level" {
-		pending = s.Level.Pending
-	} else {
-		c.closing = targetSet
-	}
-	if pending == nil {
-		return errors.New("no request waits for approval; if `netbank audit` shows that it was dropped, ask again")
-	}
-	return c.change(t, "/api/v1/scale/"+c.Lever+"/approve", ops.ApproveRequest{Number: pending.Number, Reason: c.Reason}, nil)
-}
-
 type scaleStatus struct{ reading }
 
 // Help is what `netbank scale status --help` says first.
@@ -428,11 +395,7 @@ func (t *terminal) printScale(s *ops.Scale, asked *operator) {
 				asks = ops.LevelName(w.Value)
 			}
 			t.say("  ! %s asks for %s, because: %s. A second operator can approve it:", w.Operator, asks, w.Reason)
-			approve := fmt.Sprintf(`netbank approvals approve %d --reason "it is needed"`, w.Request)
-			if w.Request == 0 { // the node runs an earlier version
-				approve = fmt.Sprintf(`netbank scale approve %s --reason "it is needed"`, name)
-			}
-			asked.command(t, approve)
+			asked.command(t, fmt.Sprintf(`netbank approvals approve %d --reason "it is needed"`, w.Request))
 		}
 	}
 	wish("workers", fmt.Sprint(s.Workers.Value), &s.Workers, fmt.Sprint(s.Workers.Base))

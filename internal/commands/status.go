@@ -112,14 +112,12 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 		t.say("stored    %s", v.Storage.Usage())
 	}
 	if v.NoLimits {
-		t.say("limits    %s", withRemedy(v, "none", noLimits))
+		t.say("limits    none")
 	}
 	if v.NoImportApproval {
-		const fact = "one operator can widen access"
-		t.say("imports   %s", withRemedy(v, fact, fact+"; to require two, run `netbank approvals on --imports --reason TEXT`"))
+		t.say("imports   one operator can widen access")
 	} else if v.NoNewRecordApproval {
-		const fact = "one operator can add customers and partners"
-		t.say("imports   %s", withRemedy(v, fact, fact+"; to require two, run `netbank approvals on --new-records --reason TEXT`"))
+		t.say("imports   one operator can add customers and partners")
 	}
 	if v.ReferenceRange > 0 {
 		t.say("range     %d: references at the core begin with %s", v.ReferenceRange, strings.ToUpper(strconv.FormatInt(int64(v.ReferenceRange), 36)))
@@ -135,7 +133,7 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	} else if v.Drill {
 		t.say("archive   none: this is a drill")
 	} else if v.Role != ops.RoleWorker || v.FiguresFrom != 0 {
-		t.say("archive   %s", withRemedy(v, "none", "none: the loss of all disks would lose everything since the last backup; give the coordinators --archive"))
+		t.say("archive   none")
 	}
 	for _, e := range v.Expiring {
 		t.say("expires   %s  %s", local(e.Expires), strings.TrimSpace(fmt.Sprintf("%s %q %s", e.Kind, e.Name, e.File)))
@@ -165,9 +163,7 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	}
 	if v.Cluster != nil {
 		members := *v.Cluster
-		if v.Conditions != nil { // they include it
-			members.Advice = nil
-		}
+		members.Advice = nil // the conditions include it
 		t.say("")
 		t.printMembers(&members, asked)
 	}
@@ -187,15 +183,7 @@ func (t *terminal) printRefusals(v *ops.Status) {
 	}
 }
 
-// withRemedy returns the long text for a node of version 0.4.0 or earlier. A newer one has the remedy in a note.
-func withRemedy(v *ops.Status, short, long string) string {
-	if v.Conditions == nil {
-		return long
-	}
-	return short
-}
-
-// printQueue prints the queue of confirmations. A leader of version 0.2.0 or earlier does not tell its wait.
+// printQueue prints the queue of confirmations.
 func (t *terminal) printQueue(classes []ops.ClassStatus) {
 	for _, c := range classes {
 		switch {

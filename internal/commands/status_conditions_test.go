@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -57,13 +56,5 @@ func TestEveryConditionIsInStatusConsoleAndMetrics(t *testing.T) {
 		if zeros := regexp.MustCompile(`netbank_condition{.*} 0\n`).FindAllString(metrics, -1); len(zeros) != len(health.Table())-1 {
 			t.Errorf("%s: only %d of the other rows are 0", row.Code, len(zeros))
 		}
-	}
-}
-
-func TestStatusPrintsTheAdviceOfAnOlderNode(t *testing.T) {
-	old := ops.Status{Ready: true, NoLimits: true, Advice: []string{"Look at the disk."}, Cluster: &ops.Members{Advice: []ops.Advice{{Text: "Node 2 is down."}}}}
-	_, out, _ := newNode(t, http.StatusOK, old).try(t, "", false, "status")
-	if !strings.Contains(out, "! Look at the disk.") || !strings.Contains(out, "! Node 2 is down.") || !strings.Contains(out, "limits set --help") {
-		t.Error(out)
 	}
 }

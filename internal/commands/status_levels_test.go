@@ -3,7 +3,6 @@ package commands
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -38,13 +37,6 @@ func TestLevelsOfTwentyStates(t *testing.T) {
 			t.Errorf("%s:\n got %s\nwant %s", name, got, want)
 		}
 	}
-	corrected := func(name string, s state, released, want string) {
-		t.Helper()
-		if strings.Fields(released)[5] != strings.Fields(want)[5] {
-			t.Errorf("%s: partners must be told the same as before", name)
-		}
-		f(name, s, want)
-	}
 	drained := ops.NewFault(phrase.New("check.drained"), phrase.New("check.do.undrain"))
 	drained.Here = true
 	leaderless := ops.NewFault(phrase.New("check.leaderless"), phrase.New("check.do.majority"))
@@ -64,41 +56,30 @@ func TestLevelsOfTwentyStates(t *testing.T) {
 	f("the leader's verdict is old", state{told: good, stale: true}, "unknown:stale unknown:stale unknown unknown unknown unknown:stale")
 	f("no leader, but a quorum", state{leaderless: true, fault: leaderless}, "failing:no-leader failing:no-leader failing failing failing failing:no-leader")
 
-	// The first row of each is what version 0.4.0 answered.
-	corrected("held after a restore, idle", state{status: held},
-		"good degraded degraded degraded degraded good",
+	f("held after a restore, idle", state{status: held},
 		"degraded:held degraded:held degraded degraded degraded good")
-	corrected("held, at a follower", state{status: held, told: good},
-		"good degraded degraded degraded degraded good",
+	f("held, at a follower", state{status: held, told: good},
 		"degraded:held degraded:held degraded degraded degraded good")
-	corrected("the journal is full", state{status: full},
-		"failing:bank-full failing:bank-full failing degraded failing failing:bank-full",
+	f("the journal is full", state{status: full},
 		"failing:bank-full failing:bank-full failing failing failing failing:bank-full")
-	corrected("confirm is closed", state{refused: refusals{gate.Confirm: gate.Plan}},
-		"failing:class-closed failing:class-closed failing degraded failing failing:class-closed",
+	f("confirm is closed", state{refused: refusals{gate.Confirm: gate.Plan}},
 		"failing:class-closed failing:class-closed failing failing failing failing:class-closed")
-	corrected("sign-in is closed", state{refused: refusals{gate.SignIn: gate.Plan}},
-		"failing:class-closed failing:class-closed failing degraded failing failing:class-closed",
+	f("sign-in is closed", state{refused: refusals{gate.SignIn: gate.Plan}},
 		"failing:class-closed failing:class-closed failing failing failing failing:class-closed")
-	corrected("confirm has just been closed", state{told: good, refused: refusals{gate.Confirm: gate.Plan}},
-		"good degraded degraded degraded degraded good",
+	f("confirm has just been closed", state{told: good, refused: refusals{gate.Confirm: gate.Plan}},
 		"degraded:class-closed degraded:class-closed degraded degraded degraded good")
-	corrected("the queue is full for a moment", state{told: good, refused: refusals{gate.Confirm: gate.QueueFull}},
-		"good good good degraded degraded good",
+	f("the queue is full for a moment", state{told: good, refused: refusals{gate.Confirm: gate.QueueFull}},
 		"good good good good good good")
-	corrected("a slow core fills the queue", state{told: slow, refused: refusals{gate.Confirm: gate.TooLate}},
-		"failing:core-slow failing:core-slow failing degraded failing failing:core-slow",
+	f("a slow core fills the queue", state{told: slow, refused: refusals{gate.Confirm: gate.TooLate}},
 		"failing:core-slow failing:core-slow failing failing failing failing:core-slow")
-	corrected("no quorum", state{leaderless: true, fault: leaderless, down: 2},
-		"failing:no-leader failing:no-quorum failing failing failing failing:no-leader",
+	f("no quorum", state{leaderless: true, fault: leaderless, down: 2},
 		"failing:no-quorum failing:no-quorum failing failing failing failing:no-leader")
 
 	// Node and cluster differ on purpose.
 	f("a lost node", state{down: 1}, "degraded:node-down degraded:node-down degraded good degraded degraded:node-down")
 	f("an election", state{told: good, leaderless: true, status: cluster.Status{Electing: true}}, "good good good unknown unknown good")
 	f("this node is drained", state{fault: drained}, "good good good degraded degraded good")
-	corrected("all nodes are drained", state{fault: drained, othersDrained: true},
-		"good good good failing failing good",
+	f("all nodes are drained", state{fault: drained, othersDrained: true},
 		"good good failing failing failing good")
 }
 
@@ -213,7 +194,8 @@ func (s *state) Leader() (journal.NodeID, string) {
 
 func (s *state) DialOperator(_ context.Context, node journal.NodeID) (net.Conn, error) {
 	if s.up(node) {
-		return nil, errors.ErrUnsupported // it runs, but tells no status
+		near, far := net.Pipe()
+		return near, far.Close() // it runs, but tells no status
 	}
 	return nil, net.ErrClosed
 }

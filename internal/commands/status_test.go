@@ -49,8 +49,6 @@ func TestStatusExitsByTheVerdictOnlyWithCheck(t *testing.T) {
 	f(rush, 0, "queue     30 confirmations wait for a seat, for about 1.5 s\n")
 	f(judged(verdict.Failing, verdict.CoreSlow), 2, "Payments are not getting through: the core is slow.\n", "6.0 s", "remedy:", "no help:")
 	f(judged(verdict.Unknown, verdict.Stale), 3, "It is not known")
-	f(ops.Status{Ready: true, Verdict: "Payments are getting through"}, 0) // nodes of an earlier version
-	f(ops.Status{Ready: true, Verdict: "Payments are not getting through"}, 2)
 	if code, _, _ := newNode(t, http.StatusOK, "no status").try(t, "", false, "status", "--check"); code != 3 {
 		t.Errorf("an answer that cannot be read: exit code %d; want 3", code)
 	}

@@ -1,7 +1,6 @@
 package commands
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -17,19 +16,11 @@ import (
 var checkCodes = map[verdict.Level]int{verdict.Good: 0, verdict.Degraded: 1, verdict.Failing: 2, verdict.Unknown: 3}
 
 // levelOf returns the level of the cluster, unless payments fail at the node: one that is drained or idle is no trouble.
-// A node of an earlier version has only its checks.
 func levelOf(v *ops.Status) verdict.Level {
-	switch {
-	case v.VerdictLevel == verdict.Failing:
-		return verdict.Failing
-	case v.Health != nil:
-		return v.Health.Level
-	case v.Well():
-		return verdict.Good
-	case v.Ready && !strings.HasPrefix(v.Verdict, "Payments are not"):
-		return verdict.Degraded
+	if v.VerdictLevel == verdict.Failing || v.Health == nil {
+		return v.VerdictLevel
 	}
-	return verdict.Failing
+	return v.Health.Level
 }
 
 // check returns the error whose exit code says the verdict; nil: it is good.
@@ -45,7 +36,7 @@ func check(v *ops.Status) error {
 	return &exit.Error{Code: code, Err: errors.New("the verdict is " + string(level))}
 }
 
-// headlineOf returns the headline that the node puts first. For an earlier version, that is the cluster's.
+// headlineOf returns the headline that the node puts first.
 func headlineOf(v *ops.Status) string {
 	if h := v.Health; h != nil && h.Level != verdict.Good && v.VerdictScope != health.Node {
 		return h.Text.Headline
@@ -69,11 +60,6 @@ func (t *terminal) printVerdict(v *ops.Status, asked *operator) {
 	if !strings.HasPrefix(headline, v.Verdict) {
 		t.say("  this node:  %s.", v.Verdict)
 	}
-	if v.Conditions == nil { // version 0.4.0 or earlier
-		for _, line := range v.Advice {
-			t.say("  ! %s", line)
-		}
-	}
 	for _, c := range v.Conditions {
 		mark := "!"
 		if c.Severity == health.Note {
@@ -87,8 +73,7 @@ func (t *terminal) printVerdict(v *ops.Status, asked *operator) {
 }
 
 func (t *terminal) printFinding(text verdict.Text) {
-	paid := cmp.Or(text.Paid, text.Share) // an earlier version has only the latter
-	for _, line := range [][2]string{{"paid:", paid}, {"wait:", text.Wait}, {"cause:", text.Cause}, {"remedy:", text.Remedy}, {"no help:", text.NoHelp}} {
+	for _, line := range [][2]string{{"paid:", text.Paid}, {"wait:", text.Wait}, {"cause:", text.Cause}, {"remedy:", text.Remedy}, {"no help:", text.NoHelp}} {
 		if line[1] != "" {
 			t.say("  %-11s %s", line[0], line[1])
 		}
@@ -102,7 +87,7 @@ func (t *terminal) printFigures(h *ops.Health) {
 	case h.LastMinute != nil:
 		t.say("last 60 s %s", flowText(h.LastMinute))
 	case h.Level != verdict.Unknown && h.Cause != verdict.NoLeader && h.Cause != verdict.NoQuorum:
-		t.say("last 60 s no figures until all nodes run this version")
+		t.say("last 60 s no figures yet")
 	}
 }
 

@@ -129,7 +129,7 @@ func (o *namedOperators) ruleHolds() {
 }
 
 func (o *namedOperators) initIsOnePerson() {
-	approve := agreed("scale", "approve", "level")
+	approve := agreed("approvals", "approve", "1")
 	o.says(1, `"prometheus" is no person`, o.byCertificate("prometheus/monitoring", approve...)...)
 	o.says(1, `"haproxy" is no person`, o.byCertificate("haproxy/check", approve...)...)
 	o.says(1, "token is no person", o.by("shared", o.plain[3], approve...)...)
@@ -153,7 +153,11 @@ func (o *namedOperators) thirdNeedsTwo() {
 func (o *namedOperators) pagesNameNobody() {
 	worker := fmt.Sprint(o.number(o.plain[3]))
 	o.says(0, "", o.by("annika", o.plain[0], agreed("scale", "level", "reserve")...)...)
-	o.says(0, "Done", o.by("boris", o.plain[0], agreed("scale", "approve", "level")...)...)
+	var s ops.Scale
+	if err := o.call(o.leader(), http.MethodGet, "/api/v1/scale", nil, &s); err != nil || s.Level.Pending == nil {
+		o.T.Fatalf("the level is %+v (%v)", s.Level, err)
+	}
+	o.says(0, "Done", o.by("boris", o.plain[0], agreed("approvals", "approve", fmt.Sprint(s.Level.Pending.Request))...)...)
 	o.says(0, "", o.by("annika", o.plain[0], agreed("scale", "level", "normal")...)...)
 	o.says(0, "", o.by("annika", o.plain[0], agreed("node", "drain", worker)...)...)
 	o.Await("the drain", func() bool { return !o.Answers(o.plain[3].ReadyURL()) })

@@ -137,7 +137,7 @@ type ReconciliationBasis struct {
 	GapFromMs int64 `json:"gapFromMs,omitempty"`
 	// PrunedReference is the highest reference of a payment that the journal has dropped; missing: it has dropped none.
 	PrunedReference string `json:"prunedReference,omitempty"`
-	// Reopens says that the node takes ReconciliationRequest.Written.
+	// Reopens is always true. The command of 0.7.0 sends ReconciliationRequest.Written only then.
 	Reopens bool `json:"reopens,omitempty"`
 	// Awaited is missing unless the node takes ReconciliationRequest.Conclusive and Agreed.
 	Awaited *Awaited `json:"awaited,omitempty"`

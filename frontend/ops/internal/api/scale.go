@@ -155,8 +155,7 @@ type Policy struct {
 	Closed   []string           `json:"closed"`   // classes that are kept out
 	// SeatsDerived takes the place of Seats while the ceiling follows from CoreCapacity, which needs --core-seats-auto.
 	SeatsDerived int `json:"seatsDerived,omitempty"`
-	// RedirectShare is the part of the core's capacity that redirect customers get during a rush of express debits. It is 0
-	// in the answer of an earlier release.
+	// RedirectShare is the part of the core's capacity that redirect customers get during a rush of express debits.
 	RedirectShare float64 `json:"redirectShare,omitempty"`
 	// LineWaitMaxSeconds is the longest expected wait for which a customer may join the line; 0 allows any.
 	LineWaitMaxSeconds int `json:"lineWaitMaxSeconds,omitempty"`

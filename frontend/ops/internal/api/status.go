@@ -2,7 +2,6 @@ package api
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"netbank/cluster/expiry"
@@ -76,12 +75,11 @@ type Status struct {
 	// LeaderAdvice is the part of Advice that the leader gives for the whole cluster.
 	LeaderAdvice []string `json:"leaderAdvice,omitempty"`
 
-	// Conditions is all that needs attention, warnings first. It includes Advice and that of Cluster. It is missing in the answer
-	// of version 0.4.0 or earlier, like VerdictScope.
+	// Conditions is all that needs attention, warnings first. It includes Advice and that of Cluster.
 	Conditions []health.Condition `json:"conditions,omitzero"`
 	// VerdictScope says which matters more now: Verdict, on this node, or Health, on the cluster.
 	VerdictScope health.Scope `json:"verdictScope,omitempty"`
-	// VerdictLevel is that of Verdict, which is about this node too. It is missing in the answer of version 0.2.0 or earlier.
+	// VerdictLevel is that of Verdict, which is about this node too.
 	VerdictLevel        verdict.Level    `json:"verdictLevel,omitempty"`
 	VerdictPhrase       *phrase.Phrase   `json:"verdictPhrase,omitempty"`
 	AdvicePhrases       []*phrase.Phrase `json:"advicePhrases,omitempty"`
@@ -200,10 +198,7 @@ type DiskStatus struct {
 // Free returns the free space in words.
 func (d *DiskStatus) Free() string { return Megabytes(d.FreeBytes) }
 
-// Advice says what is wrong with the disk, and what to do.
-func (d *DiskStatus) Advice() []string { return phrase.Texts(d.Phrases()) }
-
-// Phrases is Advice for translation.
+// Phrases says what is wrong with the disk, and what to do.
 func (d *DiskStatus) Phrases() (all []*phrase.Phrase) {
 	if d == nil {
 		return nil
@@ -238,12 +233,7 @@ type ClassStatus struct {
 }
 
 // Well reports whether payments are getting through.
-func (s *Status) Well() bool {
-	if s.VerdictLevel == "" { // an older node, whose sentences no longer change
-		return strings.HasPrefix(s.Verdict, "Payments are getting")
-	}
-	return s.VerdictLevel == verdict.Good
-}
+func (s *Status) Well() bool { return s.VerdictLevel == verdict.Good }
 
 // Upgrade names the nodes whose version is too old.
 type Upgrade struct {

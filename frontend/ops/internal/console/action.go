@@ -159,13 +159,10 @@ func (v *actionView) describe(l locale, plan *actionPlan, reason string) {
 	for _, warning := range plan.warnings {
 		v.Warnings = append(v.Warnings, sentenceHTML(warning(l)))
 	}
-	for _, line := range phrase.Or(plan.foreseen.EffectPhrases, plan.foreseen.Effect) {
-		switch old, warns := strings.CutPrefix(line.Text, api.Warning); {
-		case line.Is(phrase.KeyWarning):
+	for _, line := range plan.foreseen.EffectPhrases {
+		if line.Is(phrase.KeyWarning) {
 			v.Warnings = append(v.Warnings, l.phrase(line.Args["text"]))
-		case line.Is(phrase.KeyUntranslated) && warns: // from a leader of version 0.2.0
-			v.Warnings = append(v.Warnings, l.phrase(phrase.Untranslated(old)))
-		default:
+		} else {
 			v.Effect = append(v.Effect, line)
 		}
 	}

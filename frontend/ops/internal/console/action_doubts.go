@@ -38,7 +38,7 @@ func askedPayment(in *actionInput) (d *doubtful, approval bool, wrong *api.Probl
 }
 
 // planDecision plans the request to end a payment, or its approval.
-func (d *doubtful) planDecision(verb, outcome string, approval bool) *actionPlan {
+func (d *doubtful) planDecision(outcome string, approval bool) *actionPlan {
 	ends, noun := journal.StateRejected, "payment"
 	if outcome == api.OutcomePaid {
 		ends = journal.StateSettled
@@ -47,7 +47,7 @@ func (d *doubtful) planDecision(verb, outcome string, approval bool) *actionPlan
 		noun = "refund"
 	}
 	plan := &actionPlan{
-		path: "/api/v1/payments/" + d.ID + "/" + verb, command: []string{"payments", verb, d.ID, "--" + outcome},
+		path: "/api/v1/payments/" + d.ID + "/resolve", command: []string{"payments", "resolve", d.ID, "--" + outcome},
 		body: func(reason string) any {
 			return api.ResolveRequest{Outcome: outcome, Reason: reason, Approval: approval}
 		},
@@ -69,7 +69,7 @@ func planResolve(in *actionInput) (*actionPlan, *api.Problem) {
 	if wrong != nil {
 		return nil, wrong
 	}
-	plan := d.planDecision("resolve", in.Get("outcome"), in.Has("approval"))
+	plan := d.planDecision(in.Get("outcome"), in.Has("approval"))
 	plan.waits = always || in.Has("approval")
 	if d.Proposal != nil {
 		plan.warnings = append(plan.warnings, localize("actions.drops", "operator", operatorName(d.Proposal.Operator)))
@@ -85,7 +85,7 @@ func planApproveResolution(in *actionInput) (*actionPlan, *api.Problem) {
 	case d.Proposal == nil:
 		return nil, in.cannot("actions.nothing-waits")
 	}
-	plan := d.planDecision("approve", d.Proposal.Outcome, false)
+	plan := d.planDecision(d.Proposal.Outcome, false)
 	plan.subject = localize("actions.two-sentences", "first", plan.subject,
 		"second", localize("actions.asked-by", "operator", operatorName(d.Proposal.Operator), "reason", d.Proposal.Reason))
 	return plan.approving(d.Proposal.Request), nil

@@ -13,7 +13,6 @@ var recoverFields = []field{
 	{name: "authenticator", kind: fieldRadio, choices: []string{factorKept, api.FactorNew, api.FactorNone}, initial: factorKept},
 	{name: "keep", kind: fieldText, optional: true},
 	{name: "end-block", kind: fieldNumber, optional: true},
-	{name: "unblock", kind: fieldHidden, optional: true}, // for addresses of earlier versions
 }
 
 const factorKept = "keep"
@@ -23,7 +22,7 @@ const factorKept = "keep"
 func planRecover(in *actionInput) (*actionPlan, *api.Problem) {
 	name := in.Get("username")
 	request := api.RecoverRequest{
-		Phone: in.Get("phone"), Unblock: in.Has("unblock"),
+		Phone:        in.Get("phone"),
 		KeepMandates: strings.FieldsFunc(in.Get("keep"), func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;，；、", r) }),
 	}
 	command := []string{"customers", "recover"}
@@ -35,9 +34,6 @@ func planRecover(in *actionInput) (*actionPlan, *api.Problem) {
 	}
 	for _, id := range request.KeepMandates {
 		command = append(command, "--keep-mandate", id)
-	}
-	if request.Unblock {
-		command = append(command, "--unblock")
 	}
 	if in.Has("end-block") {
 		request.Block = new(uint64(in.number("end-block")))

@@ -75,7 +75,7 @@ var (
 
 // workersLeft returns how many workers can be added.
 func workersLeft(s *api.Scale) int {
-	if s.Provider.Max == nil { // a leader of an earlier version
+	if s.Provider.Max == nil { // no provider
 		return numberMax
 	}
 	return max(*s.Provider.Max-int(s.Workers.Value), 0)
@@ -122,8 +122,6 @@ func planApproveScale(in *actionInput) (*actionPlan, *api.Problem) {
 		return nil, in.cannot("actions.nothing-waits")
 	}
 	plan := &actionPlan{
-		path: "/api/v1/scale/" + s.name + "/approve", command: []string{"scale", "approve", s.name},
-		body:    func(reason string) any { return api.ApproveRequest{Number: asked.Number, Reason: reason} },
 		subject: localize("actions.asked-by", "operator", operatorName(asked.Operator), "reason", asked.Reason),
 		changes: s.changes(asked.Value, s.lasting(asked)),
 	}

@@ -23,11 +23,10 @@ func (p *Console) approvalsPage(w http.ResponseWriter, r *http.Request) {
 	p.render(w, r, statusCode(v.Problem), "approvals", &v)
 }
 
-// approving makes a plan the approval of one request. A leader of an earlier version names none, and the plan stays as it is.
+// approving makes a plan the approval of one request.
 func (a *actionPlan) approving(request uint64) *actionPlan {
-	if number := strconv.FormatUint(request, 10); request != 0 {
-		a.path, a.command = "/api/v1/approvals/"+number+"/approve", []string{"approvals", "approve", number}
-		a.body = func(reason string) any { return api.ReasonRequest{Reason: reason} }
-	}
+	number := strconv.FormatUint(request, 10)
+	a.path, a.command = "/api/v1/approvals/"+number+"/approve", []string{"approvals", "approve", number}
+	a.body = func(reason string) any { return api.ReasonRequest{Reason: reason} }
 	return a
 }

@@ -61,7 +61,7 @@ func (p *Console) doubtsPage(w http.ResponseWriter, r *http.Request) {
 		v.list(p.locale(r), r, &found)
 	}
 	v.Problem = cmp.Or(v.Problem, wrong)
-	p.get(r, "/api/v1/hold", &v.Hold) // a leader of an earlier version has no such route
+	p.get(r, "/api/v1/hold", &v.Hold)
 	p.render(w, r, statusCode(v.Problem), "doubts", &v)
 }
 

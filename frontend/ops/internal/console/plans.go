@@ -174,7 +174,6 @@ func planOnActivation(verb string) func(*actionInput) (*actionPlan, *api.Problem
 		}
 		a := &list[i]
 		plan := &actionPlan{
-			path: "/api/v1/activations/" + number + "/" + verb, command: []string{"plan", verb},
 			body: func(reason string) any { return api.ReasonRequest{Reason: reason} },
 			subject: func(l locale) string {
 				return l.text("plans.activation", "plan", a.Plan.Name, "start", l.time(a.Start),
@@ -186,7 +185,8 @@ func planOnActivation(verb string) func(*actionInput) (*actionPlan, *api.Problem
 			plan.changes, plan.warnings = changesBetween(&all.Base, &a.After), planWarnings(&a.Plan, &a.After)
 			return plan.approving(a.Request), nil
 		}
-		plan.command = append(plan.command, number)
+		plan.path = "/api/v1/activations/" + number + "/deactivate"
+		plan.command = []string{"plan", "deactivate", number}
 		plan.changes = []beforeAfter{{verbatim(a.Plan.Name), localize("plans.state." + state), localize("plans.state.ended")}}
 		if state == "active" {
 			plan.changes = append(plan.changes, changesBetween(&a.After, &all.Base)...)
