@@ -14,8 +14,6 @@ import (
 const (
 	csrfSize      = 16
 	cookieContent = 8 + 8 + 8 + 8 + csrfSize + 1
-	// CookieSize is the length of a session cookie's value in characters.
-	CookieSize = ((tokenOverhead+cookieContent)*8 + 5) / 6
 	// flagKnownDevice means that the sign-in came from a known device.
 	flagKnownDevice = 1 << 0
 	// flagListed means that the password used to sign in is on a list of known passwords.

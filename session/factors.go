@@ -71,11 +71,10 @@ func (f *Factors) Received(b *Bond) bool {
 	if b.Sent.to != "" {
 		return b.Sent.to == f.phone
 	}
-	return f.Phone != "" && (b.Sent.Number&namesPhone == 0 || uint32(b.Sent.Number) == b.phoneTag(f.phone))
+	return f.Phone != "" && uint32(b.Sent.Number) == b.phoneTag(f.phone)
 }
 
-// namesPhone is set in the number of a code whose last 32 bits are a phoneTag. Older versions give their codes numbers
-// without one.
+// namesPhone is set in the number of every code, which is therefore never 0. Its last 32 bits are a phoneTag.
 const namesPhone = 1 << 62
 
 // phoneTag recognises a telephone number. There are few enough numbers to try them all, and the journal holds the tag in

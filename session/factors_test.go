@@ -36,7 +36,7 @@ func withPasskey(t *testing.T, s *Store, session *Session) *passkeytest.Authenti
 	if asked, err = s.OpenChange(session, []byte(token)); err != nil {
 		t.Fatal(err)
 	}
-	made, err := a.Create(site.CreationOptions(session, asked.Challenge(), nil))
+	made, err := a.Create(site.creationOptions(session, clearHandle(session.Customer), asked.Challenge(), nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -189,7 +189,7 @@ func TestPasskey_OfAnotherOriginUnverifiedUnknownOrUnsignedIsRefused(t *testing.
 		f(ErrMalformed, a, options, func(s string) string { return s + strings.Repeat(" ", assertionBytesMax) })
 		f(ErrMalformed, a, options, func(s string) string { return s[1:] })
 		stranger := passkeytest.New(site.Origin)
-		if _, err := stranger.Create(site.CreationOptions(session, consent.Challenge(), nil)); err != nil {
+		if _, err := stranger.Create(site.creationOptions(session, clearHandle(session.Customer), consent.Challenge(), nil)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := stranger.Get(options); err == nil {
@@ -208,7 +208,7 @@ func TestNewPasskey_MadeElsewhereUnverifiedOrForAnotherChangeIsRefused(t *testin
 			t.Helper()
 			a, c := passkeytest.New(site.Origin), change
 			set(a, &c)
-			text, err := a.Create(site.CreationOptions(session, c.Challenge(), nil))
+			text, err := a.Create(site.creationOptions(session, clearHandle(session.Customer), c.Challenge(), nil))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -231,28 +231,25 @@ func TestSentCode_IsValidOnceAndOnlyForItsPurpose(t *testing.T) {
 	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		here, there := node(), node()
 		session := signedIn(t, here).Session
-		if _, _, err := here.PrepareCode(session, &Bond{}, journal.Subject{1}, soon()); !errors.Is(err, ErrNoPhone) {
-			t.Fatalf("PrepareCode = %v", err)
+		consent := resealed(t, here, session, seen)
+		if _, err := here.RequestCode(session, &consent, soon()); !errors.Is(err, ErrNoPhone) {
+			t.Fatalf("RequestCode = %v", err)
 		}
 		if to, err := here.Phone(session); to != "" || err != nil {
 			t.Fatalf("Phone = %q, %v", to, err)
 		}
 		b.withPhone()
-		consent := resealed(t, here, session, seen)
-		code, to, err := here.PrepareCode(session, &consent.Bond, seen.Subject(), soon())
-		if err != nil || to != "+8613800001234" || len(code.Digits()) != CodeDigits {
-			t.Fatalf("PrepareCode = %+v, %q, %v", code, to, err)
+		m, err := here.RequestCode(session, &consent, soon())
+		if err != nil || m.To != "+8613800001234" || len(m.Digits) != CodeDigits {
+			t.Fatalf("RequestCode = %+v, %v", m, err)
 		}
-		if again, _, err := there.PrepareCode(session, &consent.Bond, seen.Subject(), soon()); err != nil || again != code {
-			t.Fatalf("the second half of a double click got %+v, %v", again, err)
+		if _, err := there.RequestCode(session, &consent, soon()); !errors.Is(err, ErrTooSoon) {
+			t.Fatalf("RequestCode = %v", err)
 		}
-		if _, _, err := there.PrepareCode(session, &Bond{}, seen.Subject(), soon()); !errors.Is(err, ErrTooSoon) {
-			t.Fatalf("PrepareCode = %v", err)
-		}
-		consent.Sent = code
 		consent = resealed(t, here, session, consent)
-		if consent.Sent != code {
-			t.Fatalf("the code came back as %+v", consent.Sent)
+		code := consent.Sent
+		if code.Digits() != m.Digits {
+			t.Fatalf("the code came back as %+v", code)
 		}
 		wrong := "000000"
 		if code.Digits() == wrong {
@@ -281,10 +278,6 @@ func TestSentCode_IsValidOnceAndOnlyForItsPurpose(t *testing.T) {
 		if _, err := here.CheckSentCode(session, seen.Subject(), &consent.Bond, code.Digits(), soon()); !errors.Is(err, ErrCodeOld) {
 			t.Fatalf("CheckSentCode = %v", err)
 		}
-		guess, _ := new(Bond).code("+8613800001234", time.Now())
-		if code, _, err := here.PrepareCode(session, new(Bond), seen.Subject(), soon()); err != nil || code.Number == guess.Number {
-			t.Fatalf("a code that anybody can work out: %v", err)
-		}
 	})
 }
 
@@ -305,12 +298,11 @@ func TestSentCode_IsVoidIfTheNumberIsReplacedAfterItWasChecked(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			code, _, err := s.PrepareCode(session, &change.Bond, change.Subject(), soon())
+			m, err := s.RequestCode(session, &change, soon())
 			if err != nil {
 				t.Fatal(err)
 			}
-			change.Sent = code
-			proof, err := s.CheckSentCode(session, change.Subject(), &change.Bond, code.Digits(), soon())
+			proof, err := s.CheckSentCode(session, change.Subject(), &change.Bond, m.Digits, soon())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -326,31 +318,6 @@ func TestSentCode_IsVoidIfTheNumberIsReplacedAfterItWasChecked(t *testing.T) {
 	})
 }
 
-// The code that a page gets changes from time to time. When that happened between the two halves of a double click, the
-// customer was told that a code had been asked for elsewhere, and got no field to enter it.
-func TestSentCode_IsTheSameForBothHalvesOfADoubleClickAtAnyTime(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
-		s := node()
-		b.withPhone()
-		for wait := time.Duration(0); wait < 4*resendDedupWindow; wait += 250 * time.Millisecond {
-			b.Skip(s.clock().Truncate(RotateEvery).Add(RotateEvery).Sub(s.clock())) // each round begins a day, when no earlier code counts
-			session := signedIn(t, s).Session
-			consent := resealed(t, s, session, seen)
-			subject := journal.Subject(b.NewPaymentID())
-			time.Sleep(wait)
-			code, _, err := s.PrepareCode(session, &consent.Bond, subject, soon())
-			if err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(300 * time.Millisecond)
-			again, _, err := s.PrepareCode(session, &consent.Bond, subject, soon())
-			if err != nil || again.Number != code.Number || again.Digits() != code.Digits() {
-				t.Fatalf("%v after the sign-in, the second half of a double click got %+v, %v", wait, again, err)
-			}
-		}
-	})
-}
-
 func TestRule9_OnTheJournal_GuessesAtSentCodesAndPasskeysAreCountedTogether(t *testing.T) {
 	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := withSite(node())
@@ -358,7 +325,7 @@ func TestRule9_OnTheJournal_GuessesAtSentCodesAndPasskeysAreCountedTogether(t *t
 		session := signedIn(t, s).Session
 		a := withPasskey(t, s, session)
 		have, _ := s.Factors(session)
-		sent := Bond{Sent: SentCode{Number: 1, At: b.Now(), digits: [CodeDigits]byte([]byte("123456"))}}
+		sent := Bond{Sent: SentCode{Number: 1, At: b.Now(), to: "+8613800001234", digits: [CodeDigits]byte([]byte("123456"))}}
 		for n := range journal.LockAfter {
 			if n%2 == 0 {
 				if _, err := s.CheckSentCode(session, seen.Subject(), &sent, "654321", soon()); !errors.Is(err, ErrWrong) || errors.Is(err, ErrLocked) != (n == journal.LockAfter-1) {
@@ -471,7 +438,7 @@ func TestPhoneNumbers_AreKeptInOneForm(t *testing.T) {
 // FuzzAssertion tests what browsers send, which may come from anybody until it is checked.
 func FuzzAssertion(f *testing.F) {
 	a := passkeytest.New(site.Origin)
-	made, err := a.Create(site.CreationOptions(&Session{Profile: &Profile{}}, [32]byte{1}, nil))
+	made, err := a.Create(site.creationOptions(&Session{Profile: &Profile{}}, clearHandle(0), [32]byte{1}, nil))
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -499,7 +466,7 @@ func FuzzAssertion(f *testing.F) {
 // FuzzAttestation does the same for new passkeys.
 func FuzzAttestation(f *testing.F) {
 	a := passkeytest.New(site.Origin)
-	made, err := a.Create(site.CreationOptions(&Session{Profile: &Profile{}}, [32]byte{1}, nil))
+	made, err := a.Create(site.creationOptions(&Session{Profile: &Profile{}}, clearHandle(0), [32]byte{1}, nil))
 	if err != nil {
 		f.Fatal(err)
 	}

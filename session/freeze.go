@@ -36,19 +36,11 @@ func (s *Store) FreezeByPasskey(a *Assertion, deadline time.Time) (Frozen, error
 	return s.metrics.frozen(s.freeze(a.Consent.commandID(a.Customer, ""), c, deadline))
 }
 
-// FreezeByPassword checks the password exactly as SignIn does, and has its errors except ErrBlocked.
-func (s *Store) FreezeByPassword(from Client, username, password string, deadline time.Time) (Frozen, error) {
-	return s.FreezeByPasswordOrCode(from, username, password, "", deadline)
-}
-
-// FreezeByCode takes an authenticator's code, and has the errors of FreezeByPassword. The attempt counts as one at the
-// password. In the lane of second factors, a stranger's guesses would stop the customer's payments and end the session.
-func (s *Store) FreezeByCode(from Client, username, code string, deadline time.Time) (Frozen, error) {
-	return s.FreezeByPasswordOrCode(from, username, "", code, deadline)
-}
-
-// FreezeByPasswordOrCode is FreezeByPassword and FreezeByCode in one, because a password manager may fill in both. Either
-// freezes if it is right. Each counts as an attempt, unless it is empty or malformed.
+// FreezeByPasswordOrCode takes a password and an authenticator's code, because a password manager may fill in both. Either
+// freezes if it is right. It has the errors of SignIn except ErrBlocked.
+//
+// Each counts as an attempt at the password, unless it is empty or malformed. In the lane of second factors, a stranger's guesses
+// would stop the customer's payments and end the session.
 func (s *Store) FreezeByPasswordOrCode(from Client, username, password, code string, deadline time.Time) (Frozen, error) {
 	return s.metrics.frozen(s.freezeByName(&from, usernameForms(username), passwordForms(password), code, deadline))
 }

@@ -15,7 +15,7 @@ func FuzzCookie(f *testing.F) {
 	f.Add([]byte(""))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		session, err := k.store.Open(b)
-		if err != nil && session != nil || err == nil && (session.Customer != anna || len(b) != CookieSize) {
+		if err != nil && session != nil || err == nil && (session.Customer != anna || len(b) != cookieSize) {
 			t.Fatalf("%q opened as %+v, %v", b, session, err)
 		}
 		if d := k.store.openDevice(b, time.Now()); d.owner != 0 && d.owner != anna {

@@ -100,7 +100,7 @@ func TestLongQueue_CodeThatFreezesCountsAsOfItsArrival(t *testing.T) {
 			all.Go(func() { _, _ = s.SignIn(nowhere, "nobody", secret, halfAMinute()) })
 		}
 		synctest.Wait()
-		if _, err := s.FreezeByCode(nowhere, "anna", codeAt(t, time.Now().Add(-CodeStep)), halfAMinute()); err != nil {
+		if _, err := s.FreezeByPasswordOrCode(nowhere, "anna", "", codeAt(t, time.Now().Add(-CodeStep)), halfAMinute()); err != nil {
 			t.Error(err)
 		}
 	})

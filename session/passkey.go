@@ -106,13 +106,6 @@ func (s *Store) CreationOptions(session *Session, bank string, challenge [sha256
 	return site.creationOptions(session, s.userHandle(session.Customer), challenge, keys)
 }
 
-// CreationOptions is Store.CreationOptions without a key.
-//
-// Deprecated: The user handle reveals the customer's id. Use Store.CreationOptions.
-func (p *PasskeySite) CreationOptions(session *Session, challenge [sha256.Size]byte, keys []journal.Passkey) string {
-	return p.creationOptions(session, clearHandle(session.Customer), challenge, keys)
-}
-
 func (p *PasskeySite) creationOptions(session *Session, handle []byte, challenge [sha256.Size]byte, keys []journal.Passkey) string {
 	parameters := make([]map[string]any, len(algorithms))
 	for i, algorithm := range algorithms {

@@ -39,7 +39,7 @@ func (r *KeyRing) handleKey() cipher.Block {
 	return nil
 }
 
-// userHandle returns the handle for a customer's new passkey. During an upgrade it is the one that all nodes can read.
+// userHandle returns the handle for a customer's new passkey.
 func (r *KeyRing) userHandle(customer journal.CustomerID) []byte {
 	key := r.handleKey()
 	if key == nil {

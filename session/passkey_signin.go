@@ -45,8 +45,6 @@ var (
 	// ErrPasskeyName means that the passkey does not say whose it is. It signs in together with its user name, and matches
 	// ErrPasskey.
 	ErrPasskeyName = fmt.Errorf("%w: the passkey names no customer; give the user name with it", ErrPasskey)
-	// ErrNotUpgraded means that passkeys cannot sign in until all coordinators are upgraded. It matches ErrUnavailable.
-	ErrNotUpgraded = fmt.Errorf("%w: passkeys sign in once all coordinators are upgraded", ErrUnavailable)
 )
 
 // PasskeyPrompt is what a page needs to ask for a passkey that signs in.
@@ -56,13 +54,8 @@ type PasskeyPrompt struct {
 	Personal bool   // only the passkeys of one customer are accepted, whose browser this is
 }
 
-// PromptSignIn returns a prompt for a passkey that only signs in. own may be nil. A browser that is known, by own or by its
+// Prompt returns a prompt for a passkey that confirms no payment. own may be nil. A browser that is known, by own or by its
 // device cookie, is told its customer's passkeys, so that those work which are not discoverable. The only possible error is ErrNoKey.
-func (s *Store) PromptSignIn(own *PasskeyDevice, device []byte) (PasskeyPrompt, error) {
-	return s.Prompt(ToSignIn, own, device)
-}
-
-// Prompt is PromptSignIn for any purpose.
 func (s *Store) Prompt(to Purpose, own *PasskeyDevice, device []byte) (PasskeyPrompt, error) {
 	if own != nil {
 		return s.prompt(to, own, &Consent{})
@@ -201,7 +194,7 @@ func (s *Store) ownerOf(id journal.CustomerID, handle []byte, username string) (
 // browser's device cookie, and may be empty. If the assertion is about a payment, the same commit records that its
 // confirmation may wait at this node, as an attempt at a second factor does. ForgiveCode takes that back.
 //
-// Errors: ErrChallenge, ErrPasskey, ErrOnlyAtProvider, ErrBlocked, ErrLocked, ErrNotUpgraded, ErrUnavailable, ErrNoKey.
+// Errors: ErrChallenge, ErrPasskey, ErrOnlyAtProvider, ErrBlocked, ErrLocked, ErrUnavailable, ErrNoKey.
 func (s *Store) SignInByPasskey(a *Assertion, device []byte, deadline time.Time) (SignedIn, error) {
 	access, err := s.commitAssertion(a, deadline)
 	s.passkeyTried(a.Customer, err)
@@ -224,7 +217,7 @@ func (a *Assertion) command() *command.SignInByPasskey {
 
 func (s *Store) commitAssertion(a *Assertion, deadline time.Time) (journal.Access, error) {
 	in := a.command()
-	in.BesideProvider = a.byProvider && s.passkeysBesideProvider // older coordinators do not know the field
+	in.BesideProvider = a.byProvider && s.passkeysBesideProvider
 	result, err := s.submit(&journal.Command{Id: commandID(), Body: &command.Command_SignInByPasskey{SignInByPasskey: in}}, deadline)
 	if err != nil {
 		return journal.Access{}, err
@@ -249,8 +242,6 @@ func (s *Store) commitAssertion(a *Assertion, deadline time.Time) (journal.Acces
 		if err = lockedUntil(&access, journal.LaneOneTimeCode); access.Blocked {
 			err = ErrBlocked
 		}
-	case journal.NotUpgraded:
-		err = ErrNotUpgraded
 	default:
 		err = fmt.Errorf("%w: sign-in by passkey: %s", ErrUnavailable, result.Verdict)
 	}

@@ -169,16 +169,6 @@ func newHash(d Deriver, password string, p Params, salt []byte) Hash {
 	return h
 }
 
-// HashedBy reports whether a PHC string is the hash of a password with these parameters. d is as in HashPasswordBy.
-func HashedBy(d Deriver, phc, password string, p Params) bool {
-	h, err := ParseHash(phc)
-	if err != nil || h.Params != p {
-		return false
-	}
-	password, err = normalPassword(password)
-	return err == nil && h.is(h.keyBy(d, password))
-}
-
 // IsHashOf reports whether a hash that CheckPHC accepts is that of a password. d is as in HashPasswordBy.
 func IsHashOf(d Deriver, hash, password string, cheap bool) bool {
 	h, err := parseImported(hash, cheap)

@@ -19,9 +19,6 @@ func (r *Reset) NeedsFactor() bool {
 	return r.command.Proof != nil && r.command.Proof.Factor == command.Factor_FACTOR_UNSPECIFIED
 }
 
-// Sent returns the code that was last sent for the reset. Its number is 0 if there is none.
-func (r *Reset) Sent() *SentCode { return &r.bond.Sent }
-
 // Challenge returns what a passkey signs as the second factor of this reset.
 func (r *Reset) Challenge() [sha256.Size]byte {
 	return sha256.Sum256(append([]byte("netbank second factor of a reset v1"), r.bond.nonce[:]...))

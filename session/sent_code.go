@@ -119,10 +119,6 @@ func (s *Store) recoverCode(have *Factors, t *codeTarget, record *journal.SentCo
 		code = t.derive(keys[i], have.phone, record.Number)
 		ok = code.Number == record.Number
 	}
-	if !ok { // only its page has a code that a node of an earlier version has made
-		code = t.bond.Sent
-		ok = code.Number == record.Number && have.Received(t.bond)
-	}
 	code.At = record.First
 	code.subject = record.Subject
 	return code, ok
@@ -213,7 +209,7 @@ func (s *Store) RequestCode(session *Session, what Confirmable, deadline time.Ti
 		return CodeMessage{}, err
 	}
 	return s.requestCode(&have, what.target(session), func(code *SentCode, again bool) error {
-		return s.commitCode(commandID(), session, &command.SendCode{Subject: code.subject[:], Number: code.Number, Again: again}, deadline)
+		return s.commitCode(session, &command.SendCode{Subject: code.subject[:], Number: code.Number, Again: again}, deadline)
 	})
 }
 
@@ -242,10 +238,10 @@ func (s *Store) requestCode(have *Factors, t codeTarget, commit func(code *SentC
 }
 
 // commitCode commits that a code is being sent in a session.
-func (s *Store) commitCode(id []byte, session *Session, send *command.SendCode, deadline time.Time) error {
+func (s *Store) commitCode(session *Session, send *command.SendCode, deadline time.Time) error {
 	send.Customer = uint64(session.Customer)
 	send.SessionEpoch = uint64(session.Epoch)
-	result, err := s.submit(&journal.Command{Id: id, Body: &command.Command_SendCode{SendCode: send}}, deadline)
+	result, err := s.submit(&journal.Command{Id: commandID(), Body: &command.Command_SendCode{SendCode: send}}, deadline)
 	if err != nil {
 		return err
 	}

@@ -3,32 +3,19 @@ package session
 import (
 	"errors"
 	"testing"
-	"time"
 
 	"netbank/cluster/journal"
 )
 
-// A node of 0.4.0 makes codes as PrepareCode does, and knows a code only from its token.
-func TestSentCode_PassesBetweenVersions(t *testing.T) {
+func TestSentCode_IsCheckedFromItsTokenAlone(t *testing.T) {
 	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := node()
 		b.withPhone()
 		session := signedIn(t, s).Session
 		consent := resealed(t, s, session, seen)
-		old, _, err := s.PrepareCode(session, &consent.Bond, consent.Subject(), soon())
+		m, err := s.RequestCode(session, &consent, soon())
 		if err != nil {
 			t.Fatal(err)
-		}
-		consent.Sent = old
-		time.Sleep(time.Minute)
-		if m, err := s.RequestCode(session, &consent, soon()); err != nil || m.Digits != old.Digits() {
-			t.Fatalf("the code of the earlier version was not sent again: %v", err)
-		}
-
-		time.Sleep(4 * time.Minute)
-		m, err := s.RequestCode(session, &consent, soon())
-		if err != nil || consent.Sent.Number == old.Number {
-			t.Fatalf("no new code was sent: %v", err)
 		}
 		consent = resealed(t, s, session, consent)
 		if _, err := s.CheckSentCode(session, consent.Subject(), &consent.Bond, m.Digits, soon()); err != nil {

@@ -49,8 +49,8 @@ func opened(t *testing.T, s *Store, cookie string) *Session {
 func TestSessionOpensAtEveryNodeWithWhatPagesShow(t *testing.T) {
 	everyCache(t, func(t *testing.T, b *bank, s *Store) {
 		in := signedIn(t, s)
-		if len(in.Cookie) != CookieSize || CookieSize >= 200 {
-			t.Fatalf("the cookie has %d characters, want %d", len(in.Cookie), CookieSize)
+		if len(in.Cookie) != cookieSize || cookieSize >= 200 {
+			t.Fatalf("the cookie has %d characters, want %d", len(in.Cookie), cookieSize)
 		}
 		other := newStore(t, b, nil)
 		for _, node := range []*Store{s, other, s, other} {
@@ -306,3 +306,6 @@ func flip(token string, at int) []byte {
 	}
 	return changed
 }
+
+// cookieSize is the length of a session cookie's value in characters.
+const cookieSize = ((tokenOverhead+cookieContent)*8 + 5) / 6

@@ -18,9 +18,9 @@ func (mb *Member) OtherCoordinators() (all []journal.NodeID) {
 	return all
 }
 
-// DialEvents connects to a coordinator, to read its feed of events. The error is errors.ErrUnsupported if its version has none.
+// DialEvents connects to a coordinator, to read its feed of events.
 func (mb *Member) DialEvents(ctx context.Context, node journal.NodeID) (net.Conn, error) {
-	return mb.dialOptional(ctx, node, peer.ALPNEvents)
+	return mb.dial(ctx, node, peer.ALPNEvents)
 }
 
 // ServeEvents makes serve the handler of the connections that other coordinators make with DialEvents.

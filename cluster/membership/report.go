@@ -112,10 +112,10 @@ type leaderState struct {
 	Standbys map[journal.NodeID]bool `json:"standbys,omitempty"`
 	// PassedOver is the leader's LocalStatus.PassedOver.
 	PassedOver map[journal.NodeID]outlier.Cause `json:"passedOver,omitempty"`
-	// Operators says that it takes forwarded requests of operators.
-	Operators bool `json:"operators,omitempty"`
-	// Journal is the version that the journal needs.
-	Journal uint32 `json:"journal,omitempty"`
+	// Only nodes of 0.7.0 read these. Without Operators they forward no operator's request, and without Journal their workers send
+	// security notices a second time.
+	Operators bool   `json:"operators,omitempty"`
+	Journal   uint32 `json:"journal,omitempty"`
 }
 
 // encode leaves out the phrases and most of Expiring if they make the report too large to be sent.

@@ -57,8 +57,6 @@ type LeaderReport struct {
 	Capacity   *capacity.Report
 	Standbys   map[journal.NodeID]bool
 	PassedOver map[journal.NodeID]outlier.Cause
-	// Journal is the version that the leader's journal needs; 0 if it does not say.
-	Journal uint32
 }
 
 // FollowerReport is what a follower has last reported to this leader; see LocalStatus.
@@ -110,12 +108,10 @@ func (mb *Member) leaderState(m *journal.Membership, s *cluster.Status, local *L
 	if err != nil || issuer == nil {
 		return nil
 	}
-	var version uint32
-	_ = mb.node.Load().View(func(j *journal.Machine) { version = j.Needs() }) // a leader is no worker
 	return &leaderState{
 		Authorities: certificates, Issuer: peer.Fingerprint(issuer.Fingerprint).String(), Verdict: local.Verdict, Capacity: local.Capacity,
 		Coordinators: mb.members.Load().updatedBy(m).coordinators(0), CoreShut: s.CoreShut, CoreSilent: local.CoreSilent, Checksums: local.Checksums,
-		Operators: true, Standbys: local.Standbys, PassedOver: local.PassedOver, Journal: version,
+		Operators: true, Standbys: local.Standbys, PassedOver: local.PassedOver, Journal: journal.VersionNewest,
 	}
 }
 
@@ -166,7 +162,7 @@ func (mb *Member) LeaderReport() LeaderReport {
 	r := LeaderReport{Operator: a.Operator, Ready: a.Ready}
 	if l := a.Led; l != nil {
 		r.CoreShut, r.CoreSilent, r.Checksums, r.Verdict = l.CoreShut, l.CoreSilent, l.Checksums, l.Verdict
-		r.Capacity, r.Standbys, r.Journal = l.Capacity, l.Standbys, l.Journal
+		r.Capacity, r.Standbys = l.Capacity, l.Standbys
 		r.PassedOver = l.PassedOver
 	}
 	return r

@@ -94,7 +94,7 @@ func TestANodeWithoutAVerdictOfItsLeaderSaysWhatItKnows(t *testing.T) {
 		n := &fakeNode{}
 		m := open(t, n, nil, func() *verdict.Report { return report })
 		names(t, m, verdict.NoLeader, 1)
-		n.led = true // by an older version
+		n.led = true // but it has told no verdict
 		names(t, m, verdict.None)
 		n.refusal = gate.Breaker
 		names(t, m, verdict.CoreUnreachable)

@@ -72,7 +72,7 @@ func Time(at time.Time, layout string) *Phrase {
 	return &Phrase{Key: KeyTime, Args: Arguments("at", at.UTC().Format(time.RFC3339)), Text: at.UTC().Format(layout)}
 }
 
-// Untranslated returns text that has no key, such as what the operating system or an older node has said; nil if it is empty.
+// Untranslated returns text that has no key, such as what the operating system has said; nil if it is empty.
 func Untranslated(text string) *Phrase {
 	if text == "" {
 		return nil
@@ -116,7 +116,7 @@ func (p *Phrase) String() string {
 // Is reports whether the phrase has a key.
 func (p *Phrase) Is(key string) bool { return p != nil && p.Key == key }
 
-// Or returns the phrase that has come beside a text, or else the text: an older node sends no phrases.
+// Or returns the phrase that has come beside a text, or else the text. A report that is too large comes without its phrases.
 func (p *Phrase) Or(text string) *Phrase {
 	if p != nil {
 		return p

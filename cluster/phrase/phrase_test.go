@@ -62,7 +62,7 @@ func TestAnErrorKeepsItsKeyUnlessItsWrappingSaysMore(t *testing.T) {
 	}
 }
 
-func TestTextsOfAnOlderNodeStandInForPhrases(t *testing.T) {
+func TestTextsStandInForMissingPhrases(t *testing.T) {
 	two := New("node", "n", 2)
 	if got := Or([]*Phrase{two, nil}, []string{"node 2", "new"}); got[0] != two || !got[1].Is(KeyUntranslated) || got[1].Text != "new" {
 		t.Errorf("got %q", got)

@@ -325,12 +325,6 @@ var catalogue = map[Cause]entry{
 		translated{"Look up a refused customer's reference with `netbank why`, and read the leader's log.", "请用 `netbank why` 查询被拒客户的参考号，并查看主节点的日志。"},
 		translated{},
 	},
-	Refusals: {
-		translated{"requests are being refused", "部分请求被拒绝"},
-		translated{"{count} of {total} requests in the last {seconds} s were refused.", "最近 {seconds} 秒内，{total} 个请求中有 {count} 个被拒绝。"},
-		translated{"Look up a refused customer's reference with `netbank why`, and read the leader's log.", "请用 `netbank why` 查询被拒客户的参考号，并查看主节点的日志。"},
-		translated{"Restarting netbank.", "重启 netbank。"},
-	},
 	Stale: {
 		translated{"this node has no current figures", "本节点没有最新数据"},
 		translated{"This node has just started, or has lost touch with the leader.", "本节点刚刚启动，或已与主节点失去联系。"},

@@ -137,7 +137,7 @@ func verdictOf(now time.Time, found []Finding, previous Verdict) Verdict {
 	case previous.Level == Good, previous.At.IsZero():
 		v.TroubleSince = now
 	default:
-		v.TroubleSince = cmp.Or(previous.TroubleSince, previous.Since)
+		v.TroubleSince = previous.TroubleSince
 	}
 	return v
 }

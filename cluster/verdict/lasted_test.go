@@ -25,12 +25,3 @@ func TestTroubleLastsUntilTheVerdictIsGoodAgain(t *testing.T) {
 	f(50+20*60, jam, "trouble for 20 h, since 2026-11-11 08:50")
 	f(50+72*60, jam, "trouble for 3 days, since 2026-11-11 08:50")
 }
-
-func TestTroubleGoesOnFromTheVerdictOfAnEarlierVersion(t *testing.T) {
-	old := Verdict{Finding: Finding{Level: Degraded, Cause: AtCapacity}, Since: start, At: start.Add(time.Minute)}
-	now := start.Add(5 * time.Minute)
-	v := Conclude(now, []Finding{{Level: Degraded, Cause: OwnDelay}}, old)
-	if got := v.Lasted(Chinese, now); got != "异常已持续 5 分钟（自 00:00 起）" || !v.Since.Equal(now) {
-		t.Errorf("%q, and the cause since %v", got, v.Since)
-	}
-}

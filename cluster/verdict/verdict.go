@@ -57,7 +57,6 @@ const (
 	AtCeiling       Cause = "at-ceiling"  // of Count seats; Total refusals in Seconds; Name says what raises it, if anything does
 	Held            Cause = "held"        // after a restore; Count refusals in Seconds
 	Unexplained     Cause = "unexplained" // Count refusals in Seconds, and no cause above fits
-	Refusals        Cause = "refusals"    // the same from a leader of version 0.2.0: Count of Total in Seconds
 	Stale           Cause = "stale"       // the last verdict is Seconds old
 )
 
@@ -76,7 +75,7 @@ func Causes() []Cause {
 		NoQuorum, NoLeader, ClockWrong, Maintenance, SecretRefused, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull, OwnDelay, CoreErrors, InDoubt,
 		CoreDeclines, CoreSlow, CodesFailing, RiskFailing, ProxyUntrusted, ProxyMissing, TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff,
 		NodeDown, NodesOverloaded, MessagesLimited, ProviderSlow, ProviderLimited, QueueLong, AtCeiling, AtCapacity,
-		Held, Unexplained, Refusals, NoticesFailing, Stale, None,
+		Held, Unexplained, NoticesFailing, Stale, None,
 	}
 }
 
@@ -103,10 +102,9 @@ type Verdict struct {
 	Since   time.Time `json:"since"`          // when level or cause last changed
 	At      time.Time `json:"at"`             // when it was made
 	// TroubleSince is when the verdict ceased to be good, whatever level and cause it has had since. It is zero while it is
-	// good, and from a leader of an earlier version.
+	// good.
 	TroubleSince time.Time `json:"troubleSince,omitzero"`
-	// LastMinute has the figures of the last 60 seconds; nil: there are none, as during an upgrade from a version
-	// without statistics.
+	// LastMinute has the figures of the last 60 seconds; nil: there are none.
 	LastMinute *Flow `json:"lastMinute,omitempty"`
 	// Share is what the level rests on; nil: nobody has tried lately, or there are no figures.
 	Share *Share `json:"share,omitempty"`

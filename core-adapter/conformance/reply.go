@@ -146,7 +146,7 @@ func (c *checker) explain(r reply, ifIgnored ...Setting) advice {
 	case errors.Is(r.Err, coreadapter.ErrUnreadable):
 		return advice{remedy: "Compare the dialect's framing, fields and check with the core's specification."}
 	case r.timedOut:
-		return advice{fmt.Sprintf("Look for the %v in the core's log. If the core is only slow, raise --core-limit.", r.op), ifIgnored}
+		return advice{fmt.Sprintf("Look for the %v in the core's log. If the core is only slow, raise --core-timeout.", r.op), ifIgnored}
 	}
 	return advice{fmt.Sprintf("Look in the core's log why it ends the connection on the %v.", r.op), ifIgnored}
 }

@@ -642,7 +642,7 @@ paths:
       description: >
         format, or else Accept, chooses JSON (the default), CSV or camt.053. A final day never changes; what becomes known later is a correction on that later day. The
         answer is streamed, and the connection is cut if it cannot be completed. A day that has not begun, is from before statements began or is no longer
-        kept gets 400 with PERIOD_INVALID. Until all the bank's coordinators are upgraded, the answer is 503 with the reason upgrading.
+        kept gets 400 with PERIOD_INVALID.
       parameters:
         - {name: date, in: path, required: true, description: "In the bank's time zone.", schema: {type: string, format: date}}
         - name: format
@@ -679,7 +679,7 @@ paths:
       summary: The calling partner's monthly report.
       description: >
         Accept chooses JSON (the default), CSV or HTML, and Accept-Language English (the default) or Chinese. A month that has not begun, was not counted or
-        is no longer kept gets 400 with PERIOD_INVALID. Until all the bank's nodes are upgraded, the answer is 503 with the reason upgrading.
+        is no longer kept gets 400 with PERIOD_INVALID.
       parameters:
         - {name: month, in: path, required: true, schema: {$ref: '#/components/schemas/ReportMonth'}}
         - {name: Accept-Language, in: header, schema: {type: string}}

@@ -400,7 +400,7 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NoJournal'}
-        '409': {description: "Nothing was changed: nobody could approve it, or a coordinator is still to be upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '409': {description: "Nothing was changed: nobody could approve it, or not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/notice:
     get:
@@ -453,7 +453,7 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NoJournal'}
-        '409': {description: "Nothing was changed: the bound would refuse every new payment, or a node is still to be upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '409': {description: "Nothing was changed: the bound would refuse every new payment, or not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/operators:
     get:
@@ -598,7 +598,7 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {description: "There is no such payment (code not-found), or this node is a worker (no-journal).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
-        '409': {description: "Nothing was changed (code not-allowed): the payment is in another state, no such decision of another operator waits, or a coordinator is still to be upgraded.", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '409': {description: "Nothing was changed (code not-allowed): the payment is in another state, no such decision of another operator waits, or not all nodes are upgraded.", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '500': {$ref: '#/components/responses/Failed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/Unknown'}
@@ -690,7 +690,7 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NoJournal'}
-        '409': {description: "Nothing was changed: a coordinator is still to be upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '409': {description: "Nothing was changed: not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '500': {$ref: '#/components/responses/Failed'}
         '503': {description: "Try again in a moment (code unavailable). Some differences may be listed; repeating the call does no harm.", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '504': {$ref: '#/components/responses/Unknown'}
@@ -741,7 +741,7 @@ paths:
   /api/v1/reports/{month}:
     get:
       operationId: report
-      summary: A month's report of the whole bank, or of one partner. The answer is 503 until all nodes are upgraded.
+      summary: A month's report of the whole bank, or of one partner.
       parameters:
         - {name: month, in: path, required: true, schema: {$ref: '#/components/schemas/ReportMonth'}}
         - {name: partner, in: query, description: "Only this partner's figures.", schema: {type: integer, minimum: 1}}
@@ -1110,7 +1110,7 @@ paths:
     post:
       operationId: unlock
       summary: Unlock a customer who is locked after too many wrong attempts. It is idempotent.
-      description: The reason may also be in the body, as for a block. The role support ends only the lock after wrong passwords, and gets 409 for a customer of the identity provider, and until all coordinators are upgraded.
+      description: The reason may also be in the body, as for a block. The role support ends only the lock after wrong passwords, and gets 409 for a customer of the identity provider.
       parameters: [{$ref: '#/components/parameters/DryRun'}, {$ref: '#/components/parameters/Reason'}]
       responses:
         '200': {description: "Done; with dryRun there is such a customer.", content: {application/json: {schema: {type: object, required: [result], properties: {result: {type: string, enum: [unlocked, nothing was changed]}, blocked: {type: boolean, description: "Operators have blocked the customer, who still cannot sign in."}, codesLocked: {type: boolean, description: "A lock after wrong codes stays, because the caller has the role support."}, effect: {type: array, items: {type: string}}, effectPhrases: {$ref: '#/components/schemas/Phrases'}}}}}}
@@ -1466,8 +1466,8 @@ components:
     Phrase:
       type: object
       description: >-
-        The text of the field beside it as a key with arguments. Programs branch on the key, never on the text. A node of version
-        0.2.0 or earlier sends none. The key "warning" marks an effect that an operator must not miss, "time" a moment, whose
+        The text of the field beside it as a key with arguments. Programs branch on the key, never on the text.
+        The key "warning" marks an effect that an operator must not miss, "time" a moment, whose
         argument "at" is as in RFC 3339, and "untranslated" what has only a text.
       additionalProperties: false
       required: [key, text]
@@ -1856,10 +1856,10 @@ components:
         weights: {$ref: '#/components/schemas/Weights'}
         seats: {type: integer, minimum: 0, maximum: 4096, description: "0 lets them follow from the stated capacity. It needs nodes with --core-seats-auto and without --core-seats."}
         closed: {$ref: '#/components/schemas/ClosedClasses'}
-        lineWaitMaxSeconds: {type: integer, minimum: 0, maximum: 86400, description: "At least 60; 0 clears it. If it is left out, the present value stays. A change is refused with 409 until all nodes are upgraded."}
-        providerRate: {type: integer, minimum: 0, maximum: 100000, description: "Sign-ins a second at the identity provider; 0 clears it. If it is left out, the present value stays. A change is refused with 409 until all coordinators are upgraded."}
-        redirectShare: {type: number, minimum: 0.05, maximum: 0.95, description: "With three decimal places at most. If it is left out, the present value stays. A change is refused with 409 until all coordinators are upgraded."}
-        coreCapacity: {type: integer, minimum: 0, maximum: 1000000, description: "Payments a second; 0 clears it. If it is left out, the present value stays. A change is refused with 409 until all coordinators are upgraded."}
+        lineWaitMaxSeconds: {type: integer, minimum: 0, maximum: 86400, description: "At least 60; 0 clears it. If it is left out, the present value stays."}
+        providerRate: {type: integer, minimum: 0, maximum: 100000, description: "Sign-ins a second at the identity provider; 0 clears it. If it is left out, the present value stays."}
+        redirectShare: {type: number, minimum: 0.05, maximum: 0.95, description: "With three decimal places at most. If it is left out, the present value stays."}
+        coreCapacity: {type: integer, minimum: 0, maximum: 1000000, description: "Payments a second; 0 clears it. If it is left out, the present value stays."}
         reason: *reason
     Scale:
       type: object

@@ -11,7 +11,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,7 +23,6 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/kek"
-	"netbank/cluster/replica"
 	"netbank/frontend/edge"
 	"netbank/internal/banktest/nodetest"
 	"netbank/session"
@@ -52,8 +50,9 @@ type fixture struct {
 	t           testing.TB
 	bank        *faultyNode
 	kek         *kek.Key
-	phone       *fakeMessenger           // set by addFactors
-	notified    atomic.Pointer[Notifier] // is told what the node applies
+	phone       *fakeMessenger // set by addFactors
+	notifier    *Notifier
+	events      *eventLog
 	pages       *Pages
 	sessions    *session.Store
 	handler     fasthttp.RequestHandler
@@ -107,13 +106,10 @@ func newFixture(t testing.TB, options ...func(*cluster.Config)) *fixture {
 		t.Fatal(err)
 	}
 	h := &fixture{t: t, kek: key}
+	h.events = &eventLog{h: h}
 	h.bank = &faultyNode{Node: nodetest.Open(t, slices.Insert(options, 0, func(c *cluster.Config) {
 		c.CacheEntries, c.CoreLimit = 100, time.Minute
-		c.Replica.OnApplied = func(a replica.Applied) {
-			if n := h.notified.Load(); n != nil {
-				n.Applied(a.Changes)
-			}
-		}
+		c.Replica.Events = h.events
 	})...)}
 	h.putKey(1)
 	h.bank.Must(&journal.Command{Body: &command.Command_KeepKey{KeepKey: &command.KeepKey{}}})
@@ -180,6 +176,10 @@ func (h *fixture) serve(public string) *fixture {
 		Bank: h.bank, Sessions: h.sessions, BankName: "Example Bank", PublicURL: public, Registerer: h.metrics,
 		Logger: slog.New(slog.NewJSONHandler(h.logs, nil)),
 	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.notifier, err = NewNotifier(NotifierConfig{Bank: h.bank, Sessions: h.sessions, BankName: "Example Bank"})
 	if err != nil {
 		t.Fatal(err)
 	}

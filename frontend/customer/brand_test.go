@@ -65,7 +65,7 @@ func TestBanksWords_AreTextOnTheirOwnPagesInTheReadersLanguage(t *testing.T) {
 			}
 		}
 		var err error
-		if h.pages.site, err = web.NewBranded(web.Brand{Words: map[web.Locale]web.Words{web.English: words("en"), web.Chinese: words("zh-CN")}}); err != nil {
+		if h.pages.site, err = web.New(web.Brand{Words: map[web.Locale]web.Words{web.English: words("en"), web.Chinese: words("zh-CN")}}); err != nil {
 			t.Fatal(err)
 		}
 		f := func(address, shown string) {

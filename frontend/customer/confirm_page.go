@@ -67,7 +67,7 @@ func (c *Pages) confirm(q *request) {
 		Frame: c.frame(q, "confirm-title"), Order: c.order(q), Reserved: q.session.ReservedMessage,
 		Action: q.step("confirm"), CSRF: q.csrf(), Cancel: &web.Form{Action: q.step("cancel"), CSRF: q.csrf()},
 	}
-	c.alert(q, &view.Frame, "account", "consent-old", "cancel-unknown", "passkey-later")
+	c.alert(q, &view.Frame, "account", "consent-old", "cancel-unknown")
 	for i := range accounts {
 		a := &accounts[i]
 		view.Accounts = append(view.Accounts, web.Account{Value: q.choice(i, a), Label: a.Label, Masked: mask(q.locale, a.Number)})

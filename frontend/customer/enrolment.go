@@ -275,7 +275,7 @@ func (c *Pages) applyChange(q *request) {
 		if a.change.Kind == session.AddPasskey {
 			c.rememberPasskey(q, a.change.Passkey.ID, "")
 		}
-		c.notifyAndRedirect(q, a.change)
+		c.redirectChanged(q, a.change)
 	case isSpent(err) && c.isMade(q, a.change): // by the other half of a double click
 		c.redirectChanged(q, a.change)
 	case errors.As(err, &locked):
@@ -313,19 +313,6 @@ func (c *Pages) isMade(q *request, change *session.Change) bool {
 	return err == nil && has == (change.Kind == session.AddPasskey)
 }
 
-// notifyAndRedirect leads back to where the change was begun, and also sends the customer a message about the change.
-func (c *Pages) notifyAndRedirect(q *request, change *session.Change) {
-	key := "text-added"
-	switch change.Kind {
-	case session.DropPasskey:
-		key = "text-dropped"
-	case session.PutDailyLimit:
-		key = limitKey("text-limit-changed", change)
-	}
-	c.notify(q, key, changeArgs(c.messageLocale(q), change)...)
-	c.redirectChanged(q, change)
-}
-
 // listOf returns the address of the page that says that the change was made.
 func listOf(change *session.Change) string {
 	if change.Kind == session.PutDailyLimit {
@@ -335,10 +322,4 @@ func listOf(change *session.Change) string {
 		return "/factors?done=removed"
 	}
 	return "/factors?done=added"
-}
-
-// notify sends the customer a message about a change, if the bank has a telephone number. If somebody else has made the
-// change, that person does not see the message.
-func (c *Pages) notify(q *request, key string, args ...string) {
-	c.tell(q, q.session.Customer, q.session.Epoch, key, args...)
 }

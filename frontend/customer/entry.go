@@ -55,7 +55,7 @@ func (c *Pages) entry(q *request) {
 	}
 	oneTouch := q.byPasskey && !q.linking() && len(q.payable(&own.Profile)) > 0 && (s == nil || s.LockedUntil.IsZero())
 	if err == nil && !oneTouch {
-		if why != "cancel-unknown" && why != "passkey-later" {
+		if why != "cancel-unknown" {
 			why = ""
 		}
 		c.redirectToStep(q, "confirm", why)

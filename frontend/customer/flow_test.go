@@ -686,7 +686,7 @@ func TestLanguage_IsTakenFromTheAddressKeptAndNeverMadeUp(t *testing.T) {
 // TestEveryTellingHasItsSentences reads the sources: every page that is told somewhere must have its heading and its
 // text in each language.
 func TestEveryTellingHasItsSentences(t *testing.T) {
-	site, err := web.New()
+	site, err := web.New(web.Brand{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -91,7 +91,6 @@ func (c *Pages) answerFreeze(q *request, frozen session.Frozen, err error) {
 	switch {
 	case err == nil && !frozen.Before:
 		c.Logger.Info("customer: a customer has frozen the online access", "customer", frozen.Customer, "reference", edge.Reference(q.RequestCtx))
-		c.tell(q, frozen.Customer, frozen.Epoch, "text-frozen")
 	case err == nil, errors.Is(err, session.ErrBlocked): // as by the first half of a double click
 	case lostSession(err) != "", errors.Is(err, session.ErrNoSession):
 		c.redirectToStep(q, "freeze", "freeze-session")

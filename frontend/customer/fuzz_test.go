@@ -26,7 +26,7 @@ import (
 // slash.
 var fuzzed = []string{
 	"", "sign-in", "confirm", "code", "message", "result", "busy", "wait", "locked", "cancel", "sign-out", "signed-out", "session", "x",
-	"qr", "return", "forget", "add-passkey", "/forget",
+	"qr", "return", "forget", "/forget",
 	"/", "/sign-in", "/sign-out", "/session", "/wait", "/mandates", "/payments", "/payments/{payment}", "/security", passwordAction,
 	"/factors", "/factors/new", "/factors/remove", "/factors/code", "/factors/message", "/mandates/{payment}", limitAction,
 	"reset", "new-password", "password-set", "/reset", "/reset-factor", "/reset-message", "/new-password", "/freeze", "/frozen",

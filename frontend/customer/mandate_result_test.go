@@ -49,7 +49,7 @@ func TestPassedOnLink_NoOtherBrowserIsLedBackAsASuccess(t *testing.T) {
 			}
 			annaAgain.enters("anna", password) // ends the session that has consented
 			for _, v := range []*browser{stranger, bertAt, annaAgain, consenting} {
-				for _, step := range []string{"", "/result", "/confirm", "/code", "/wait", "/busy", "/session", "/signed-out", "/add-passkey"} {
+				for _, step := range []string{"", "/result", "/confirm", "/code", "/wait", "/busy", "/session", "/signed-out"} {
 					p := v.open(strings.Replace(link, "?", step+"?", 1))
 					if p.wantNot(t, "Your account is linked", "shop.example/back"); strings.Contains(string(p.header.Peek("Refresh")), "shop.example") {
 						t.Errorf("%s returns by itself", p.address)
@@ -111,12 +111,11 @@ func TestActivation_TheSessionGetsItsCodeAfterALostAnswerAtAnotherNodeWithANewKe
 
 func TestActivation_TheCustomerSeesAndRevokesWhatAwaitsIt(t *testing.T) {
 	withMandates(t, func(t *testing.T, h *fixture, v *browser) {
-		_, g := h.notifier()
 		id, link := h.mandate(withActivation)
 		v.confirmsByMessage(v.toCode(link))
 		v.open("/mandates").want(t, 200, h.says("terms-inactive"), mandatePath(id))
 		v.follow(v.submit(v.open(mandatePath(id)), id.String())).want(t, 200, h.says("mandate-revoked-customer"))
-		if m := <-g; !strings.Contains(m.Text, "You have revoked") {
+		if m := h.nextNotice(); !strings.Contains(m.Text, "You have revoked") {
 			t.Errorf("the first notice is %q", m.Text)
 		}
 		p := v.open(link)
@@ -125,7 +124,7 @@ func TestActivation_TheCustomerSeesAndRevokesWhatAwaitsIt(t *testing.T) {
 
 		id, link = h.mandate(withActivation)
 		h.activate(id, v.confirmsByMessage(v.choose(v.open(link))).activationCode(t))
-		if m := <-g; !strings.Contains(m.Text, "is now linked") {
+		if m := h.nextNotice(); !strings.Contains(m.Text, "is now linked") {
 			t.Errorf("the notice of the activation is %q", m.Text)
 		}
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 	"uuid"
 
@@ -257,7 +256,6 @@ func (h *fixture) express(parent journal.PaymentID, minor int64, refund bool) jo
 	if err != nil || result.Refusal != nil || result.Verdict != journal.Done {
 		h.t.Fatal(result.Verdict, result.Refusal, err)
 	}
-	synctest.Wait()              // for the notifier
 	time.Sleep(time.Millisecond) // so that the next one is newer
 	return result.Payment
 }

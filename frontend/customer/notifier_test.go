@@ -1,55 +1,77 @@
 package customer
 
 import (
-	"context"
 	"errors"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
-
-	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/message"
 )
 
-// noticeGateway hands messages to the test, and waits until it takes them.
-type noticeGateway chan message.Message
-
-func (g noticeGateway) Notify(ctx context.Context, m message.Message) error {
-	select {
-	case g <- m:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+// eventLog stands in for the feed of events and the sender of notices. It sends security notices to the fixture's phone at once.
+type eventLog struct {
+	h      *fixture
+	mu     sync.Mutex
+	unread []journal.Event // of mandates, debits and refunds
 }
 
-func (h *fixture) notifier() (*Notifier, noticeGateway) {
+func (*eventLog) Open(string) error { return nil }
+func (*eventLog) Sync() error       { return nil }
+func (*eventLog) Close() error      { return nil }
+
+func (l *eventLog) Append(_, index uint64, _, _ journal.Millis, encoded []byte) error {
+	events, _ := journal.ParseEvents(nil, slices.Clone(encoded))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range events {
+		_, security := e.SecurityNotice()
+		ofMandate := e.Subject == "mandate" && e.Customer != 0 && (e.Action == "in-force" || e.Action == "revoked")
+		ofExpress := e.Action == "settled" && (e.Kind == "debit" || e.Kind == "refund")
+		byCustomer := e.Reason != "import" && e.Reason != "recovery" && e.Subject != "payment" && e.Action != "reset-code-issued"
+		switch {
+		case ofMandate, ofExpress:
+			l.unread = append(l.unread, e)
+		case security && byCustomer && l.h.phone != nil:
+			e.Cursor.Index = index
+			m, err := l.h.notifier.Compose(&e)
+			if err = errors.Join(err, l.h.phone.Send(m)); err != nil {
+				l.h.t.Error(err)
+			}
+		}
+	}
+	return nil
+}
+
+// nextNotice returns the message for the oldest unread event of a mandate, a debit or a refund.
+func (h *fixture) nextNotice() message.Message {
 	h.t.Helper()
-	g := make(noticeGateway)
-	n, err := NewNotifier(NotifierConfig{
-		Bank: h.bank, Sessions: h.sessions, Gateway: g, BankName: "Example Bank", Location: h.pages.Location,
-		Registerer: h.metrics, Logger: h.pages.Logger,
-	})
+	synctest.Wait()
+	h.events.mu.Lock()
+	defer h.events.mu.Unlock()
+	if len(h.events.unread) == 0 {
+		h.t.Fatal("there is no event to tell of")
+	}
+	m, err := h.notifier.Compose(&h.events.unread[0])
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	h.t.Cleanup(n.Close)
-	h.notified.Store(n)
-	return n, g
+	h.events.unread = h.events.unread[1:]
+	return m
 }
 
 func TestNotifier_ReportsConsentsDebitsAndRevocations(t *testing.T) {
 	withMandates(t, func(t *testing.T, h *fixture, v *browser) {
-		_, g := h.notifier()
+		h.notifier.config.Location = h.pages.Location
 		var ids []string
 		next := func(texts ...string) {
 			t.Helper()
-			m := <-g
+			m := h.nextNotice()
 			if m.To != "+8613800001234" || !regexp.MustCompile(`^[a-z0-9-]{1,64}$`).MatchString(m.ID) || slices.Contains(ids, m.ID) ||
 				strings.Contains(m.Text, account) {
 				t.Errorf("the message is %+v", m)
@@ -89,7 +111,7 @@ func TestNotifier_ComposesTheMessagesOfEvents(t *testing.T) {
 		id, _ := h.browser().links()
 		debit := h.express(id, 12_800, false)
 		refund := h.express(debit.ID, 2_800, true)
-		n, _ := h.notifier()
+		n := h.notifier
 		f := func(e journal.Event, wantID, wantText string) {
 			t.Helper()
 			if m, err := n.Compose(&e); err != nil || m.ID != wantID || !strings.Contains(m.Text, wantText) || m.To != "+8613800001234" {
@@ -105,49 +127,19 @@ func TestNotifier_ComposesTheMessagesOfEvents(t *testing.T) {
 	})
 }
 
-func TestNotifier_QueuesOnlyAtTheLeaderAndDropsWhatDoesNotFit(t *testing.T) {
-	withMandates(t, func(t *testing.T, h *fixture, v *browser) {
-		n, _ := h.notifier()
-		n.Close() // what is queued stays there
-		h.bank.follows = true
-		id, _ := v.links()
-		debit := h.express(id, 100, false)
-		h.bank.follows = false
-		h.express(debit.ID, 100, true)
-		h.express(id, 20_001, false)
-		waiting, _ := h.mandate()
-		h.revoke(waiting, &command.RevokeMandate{Partner: 1})
-		_, link := h.pay()
-		v.confirmsByMessage(v.choose(v.open(link))).want(t, 200, h.says("settled-title"))
-		synctest.Wait()
-		if len(n.mandates)+len(n.debits) != 0 {
-			t.Fatalf("%d and %d notices wait", len(n.mandates), len(n.debits))
-		}
-		n.Applied(slices.Repeat([]journal.Change{{
-			Payment: debit.ID, Kind: journal.KindDebit, From: journal.StateInDoubt,
-			To: journal.StateSettled,
-		}}, NoticesMax+3))
-		h.revoke(id, &command.RevokeMandate{Partner: 1})
-		if dropped := testutil.ToFloat64(n.dropped); dropped != 3 || len(n.mandates) != 1 {
-			t.Errorf("%v notices were dropped, and %d of mandates wait", dropped, len(n.mandates))
-		}
-	})
-}
-
 func TestNotifier_TellsNobodyWhoHasNoTelephoneOrIsAnotherPerson(t *testing.T) {
 	withMandates(t, func(t *testing.T, h *fixture, _ *browser) {
 		id, _ := h.browser().links()
-		n, _ := h.notifier()
-		n.Close()
+		n := h.notifier
 		c, _, _ := h.bank.CustomerByID(anna)
 		h.reimport(t, true, false)
-		if got := n.send(t.Context(), notice{id: id, status: journal.MandateInForce}); got != "no-phone" {
-			t.Errorf("without a telephone: %s", got)
+		if m, err := n.composeMandate(id, journal.MandateInForce); m.To != "" || err != nil {
+			t.Errorf("without a telephone: %+v, %v", m, err)
 		}
 		h.bank.Must(&journal.Command{Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
 			Id: anna, Username: "carl", Name: "CARL", PasswordSealed: c.PasswordSealed, PhoneSealed: c.PhoneSealed, Person: command.Person_PERSON_OTHER,
 		}}})
-		if m, err := n.compose(<-n.mandates); m.To != "" || err != nil {
+		if m, err := n.composeMandate(id, journal.MandateRevoked); m.To != "" || err != nil {
 			t.Errorf("the id's next owner gets %+v, %v", m, err)
 		}
 	})
@@ -155,7 +147,7 @@ func TestNotifier_TellsNobodyWhoHasNoTelephoneOrIsAnotherPerson(t *testing.T) {
 
 func TestNotifier_HasATextForEachSecurityNotice(t *testing.T) {
 	withMandates(t, func(t *testing.T, h *fixture, _ *browser) {
-		n, _ := h.notifier()
+		n := h.notifier
 		anna, _, _ := h.bank.Customer("anna")
 		f := func(subject, action, factor, reason, want string) {
 			t.Helper()

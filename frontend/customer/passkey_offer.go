@@ -68,14 +68,6 @@ func (c *Pages) passkeyOffer(q *request) *web.PasskeyOffer {
 	}
 }
 
-// addPasskey follows the link on the receipts of earlier versions.
-func (c *Pages) addPasskey(q *request) {
-	if c.find(q) && c.requireSession(q) {
-		c.rememberPaid(q, q.payment.ID)
-		c.redirect(q, "/factors/new")
-	}
-}
-
 func (c *Pages) rememberPaid(q *request, id journal.PaymentID) {
 	value := id.String()
 	if q.QueryArgs().Has(scanParameter) {

@@ -96,7 +96,6 @@ func TestOffer_NeedsWebAuthnAndRemembersNotNow(t *testing.T) {
 		none(v.claims("0").open(link))
 		none(v.open(v.claims("1").open(link).linkTo(t, h.says("offer-not-now"))))
 		none(v.open(link))
-		v.open(stepOf(link, "add-passkey")).want(t, 200, h.says("passkey-new-title"), "shop.example")
 	})
 }
 

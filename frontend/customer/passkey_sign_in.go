@@ -14,7 +14,7 @@ import (
 )
 
 // passkeyAlerts are the alerts about a passkey that has not signed in.
-var passkeyAlerts = []string{"passkey-refused", "passkey-old", "passkey-whose", "passkey-later"}
+var passkeyAlerts = []string{"passkey-refused", "passkey-old", "passkey-whose"}
 
 // The values of the parameter way, with which a customer chooses how to sign in.
 const (
@@ -45,8 +45,7 @@ func (c *Pages) rememberWay(q *request) {
 	}
 }
 
-// hasAssertion reports whether the form is one in which a passkey signs in. Such forms go to the addresses of older ones,
-// so that a node that is not upgraded yet answers with a page that leads on.
+// hasAssertion reports whether the form is one in which a passkey signs in.
 func (q *request) hasAssertion() bool { return q.PostArgs().Has("challenge") }
 
 // passkeyDevice is anyPasskeyDevice, if the passkeys of that customer sign in.
@@ -255,8 +254,6 @@ func (c *Pages) answerPasskeyRefused(q *request, err error) {
 		edge.SetOutcome(q.RequestCtx, edge.Rejected)
 		c.redirectToStep(q, "blocked", "")
 		return
-	case errors.Is(err, session.ErrNotUpgraded):
-		again, why = with(q.step(""), "way", wayPassword), "passkey-later"
 	case errors.Is(err, session.ErrUnavailable), errors.Is(err, session.ErrNoKey):
 		c.refuse(q, noLeader(), "")
 		return

@@ -270,7 +270,6 @@ func TestOneTouch_IsRefusedWithTheReason(t *testing.T) {
 			Accounts: []*command.Account{{Number: second, Currency: "CNY"}},
 		}}})
 	}, 200, "alert-passkey-refused", false)
-	f(func(h *fixture) { h.bank.verdict = only[*command.Command_SignInByPasskey](journal.NotUpgraded) }, 200, "alert-passkey-later", true)
 	f(func(h *fixture) {
 		h.bank.before = func(*journal.Command) error { return errors.New("no leader") }
 	}, 503, "unavailable-unsure", true)

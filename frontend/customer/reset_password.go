@@ -130,7 +130,6 @@ func (c *Pages) setNewPassword(q *request) {
 	case err == nil:
 		if !r.Used {
 			c.Logger.Info("customer: a forgotten password was reset", "customer", r.Customer, "reference", edge.Reference(q.RequestCtx))
-			c.tell(q, r.Customer, r.Epoch, "text-password-reset")
 		}
 		c.forgetSession(q) // the next page leads to the sign-in
 		c.redirectToStep(q, "password-set", "")

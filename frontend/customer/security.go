@@ -77,7 +77,7 @@ func (c *Pages) changePassword(q *request) {
 	}
 }
 
-// applyPasswordChange changes the password, and also sends the customer a message about it.
+// applyPasswordChange changes the password, and renews the session.
 func (c *Pages) applyPasswordChange(q *request, a *challenge, proof *journal.Proof, deadline time.Time) {
 	changed, err := c.Sessions.EnactPassword(q.session, a.change, proof, deadline)
 	switch {
@@ -89,7 +89,6 @@ func (c *Pages) applyPasswordChange(q *request, a *challenge, proof *journal.Pro
 		return
 	}
 	c.Logger.Info("customer: a password was changed", "customer", q.session.Customer, "reference", edge.Reference(q.RequestCtx))
-	c.notify(q, "text-password-changed")
 	c.setCookie(q.RequestCtx, c.sessionCookie, changed.Cookie, 0)
 	if proof != nil {
 		c.remember(q, changed.Session) // the other devices are not known any more

@@ -1,14 +1,11 @@
 package customer
 
 import (
-	"crypto/rand"
 	"encoding/binary"
 	"errors"
-	"strings"
 
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
-	"netbank/frontend/edge"
 	"netbank/session"
 )
 
@@ -81,22 +78,4 @@ func (c *Pages) answerSelfHelp(q *request, page string, err error) {
 		why = page + "-malformed"
 	}
 	c.redirectToStep(q, page, why)
-}
-
-// tell is notify for a customer who may have no session.
-func (c *Pages) tell(q *request, customer journal.CustomerID, epoch journal.Epoch, key string, args ...string) {
-	if c.FeedNotifies != nil && c.FeedNotifies() {
-		return
-	}
-	to, own, err := c.Sessions.Contact(customer, epoch)
-	if err == nil && (to == "" || c.Messages == nil) {
-		return
-	}
-	if err == nil {
-		text := c.composeMessage(c.site.Match([]byte(own), []byte(q.locale)), key, args...)
-		err = c.Messages.Send(text.For("notice-"+strings.ToLower(rand.Text()), to))
-	}
-	if err != nil {
-		c.Logger.Warn("customer: a customer could not be told of a change", "change", key, "reference", edge.Reference(q.RequestCtx), "error", err)
-	}
 }

@@ -17,7 +17,7 @@ import (
 func sampleMessages(t *testing.T, signature web.Signature, each func(text string, params map[string]string, template web.Template)) {
 	brand := web.Brand{Signature: signature}
 	brand.Hotline, _ = web.ParseHotline("95588")
-	site, err := web.NewBranded(brand)
+	site, err := web.New(brand)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestTextMessage_AChineseCodeFitsOneMessage(t *testing.T) {
 }
 
 func TestTextMessage_NoNameAddsASignature(t *testing.T) {
-	site, err := web.NewBranded(web.Brand{})
+	site, err := web.New(web.Brand{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +91,7 @@ func TestTextMessage_NoNameAddsASignature(t *testing.T) {
 
 // Phones offer the digits that follow the word for a code, unless a sentence ends or an amount comes first.
 func TestTextMessage_NoAccountFollowsTheWordForACode(t *testing.T) {
-	site, err := web.NewBranded(web.Brand{})
+	site, err := web.New(web.Brand{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +130,7 @@ const gsmAlphabet = "@£$¥èéùìòÇ\nØø\rÅåΔ_ΦΓΛΩΠΨΣΘΞÆæßÉ
 func TestTextMessage_OurOwnEnglishIsInTheGSMAlphabet(t *testing.T) {
 	var brand web.Brand
 	brand.Hotline, _ = web.ParseHotline("+44\u00a0(0)20 7946–0000")
-	site, err := web.NewBranded(brand)
+	site, err := web.New(brand)
 	if err != nil {
 		t.Fatal(err)
 	}

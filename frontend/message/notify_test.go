@@ -1,32 +1,30 @@
 package message
 
 import (
-	"errors"
 	"net/http"
-	"sync"
 	"testing"
 	"testing/synctest"
-	"time"
 )
 
-func TestNotify_TriesAgainAndNeverMakesTheGatewayCountAsDown(t *testing.T) {
+func TestOffer_NeverMakesTheGatewayCountAsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		status := 503
 		f := &far{answer: func(int) (*http.Response, error) { return says(status) }}
 		g, _ := open(t, f)
-		if err := g.Notify(t.Context(), message); !errors.Is(err, ErrNotTaken) || f.tries() <= FailuresMax || g.Ready() != nil || g.Failing() {
-			t.Fatalf("%v after %d tries; the gateway: %v", err, f.tries(), g.Ready())
+		for range FailuresMax + 1 {
+			if a := g.Offer(t.Context(), message); a.Taken || !a.Again || g.Ready() != nil || g.Failing() {
+				t.Fatalf("%+v after %d tries; the gateway: %v", a, f.tries(), g.Ready())
+			}
 		}
 		for _, status = range []int{400, 202, 409} {
-			before := f.tries()
-			if err := g.Notify(t.Context(), message); (err == nil) != (status != 400) || f.tries() != before+1 {
-				t.Errorf("status %d: %v after %d tries", status, err, f.tries()-before)
+			if a := g.Offer(t.Context(), message); a.Taken != (status != 400) || a.Again {
+				t.Errorf("status %d: %+v", status, a)
 			}
 		}
 	})
 }
 
-func TestNotify_HoldsBackWhileCodesWait(t *testing.T) {
+func TestOffer_HoldsBackWhileCodesWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		f := &far{answer: func(int) (*http.Response, error) { <-release; return says(202) }}
@@ -36,20 +34,14 @@ func TestNotify_HoldsBackWhileCodesWait(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		var notice sync.WaitGroup
-		notice.Go(func() {
-			if err := g.Notify(t.Context(), Message{ID: "notice"}); err != nil {
-				t.Error(err)
-			}
-		})
-		time.Sleep(time.Second)
-		if f.tries() != Senders {
-			t.Errorf("%d requests while a code waits", f.tries())
+		synctest.Wait()
+		if a := g.Offer(t.Context(), Message{ID: "notice"}); !a.Busy || f.tries() != Senders {
+			t.Errorf("%+v after %d requests, while a code waits", a, f.tries())
 		}
 		close(release)
-		notice.Wait()
-		if id := f.seen[Senders+1].Header.Get("Idempotency-Key"); id != "notice" {
-			t.Errorf("the last request is %s", id)
+		synctest.Wait()
+		if a := g.Offer(t.Context(), Message{ID: "notice"}); !a.Taken {
+			t.Errorf("after the codes: %+v", a)
 		}
 	})
 }

@@ -124,14 +124,26 @@ func TestRateLimit_ThatServesNobodyIsAnOutage(t *testing.T) {
 		g := p.node(t)
 		sendAll(t, 1000, time.Second/60, g)
 		time.Sleep(exhaustedAfter)
-		if perSecond, _ := g.Backlog(); perSecond != 0 || !errors.Is(g.Ready(), ErrDown) || !g.Sending() {
+		if perSecond, _ := g.Backlog(); perSecond != 0 || !errors.Is(g.Ready(), ErrDown) || !g.sending() {
 			t.Errorf("%v a second, Ready = %v", perSecond, g.Ready())
 		}
 		time.Sleep(KeepFor + TryFor - exhaustedAfter)
 		p.setLimit(1000)
 		time.Sleep(time.Minute)
-		if taken, _ := p.setLimit(1000); taken != 0 || g.Sending() {
-			t.Errorf("%d codes were sent shortly before they expire; Sending = %v", taken, g.Sending())
+		if taken, _ := p.setLimit(1000); taken != 0 || g.sending() {
+			t.Errorf("%d codes were sent shortly before they expire; sending = %v", taken, g.sending())
 		}
 	})
+}
+
+// sending reports whether any message waits for a try or is being sent.
+func (g *Gateway) sending() bool {
+	g.lock.Lock()
+	defer g.lock.Unlock()
+	for _, k := range g.kept {
+		if k.trying {
+			return true
+		}
+	}
+	return false
 }

@@ -190,11 +190,8 @@ const submitTimeout = 5 * time.Second
 // refusals holds the error for each verdict that a command is expected to fail with: a *problem.
 type refusals map[journal.Verdict]error
 
-// errUpgrade refuses a command of a newer version than some coordinator runs.
+// errUpgrade refuses a command of a newer version than some node runs.
 var errUpgrade = api.Refuse("problem.upgrade")
-
-// errUpgradeAll is errUpgrade for a command that also waits for the workers.
-var errUpgradeAll = api.Refuse("problem.upgrade-all")
 
 // unexpectedVerdict is a verdict for which an action has no refusal.
 type unexpectedVerdict journal.Verdict
@@ -205,8 +202,7 @@ func (v unexpectedVerdict) Explain() *phrase.Phrase {
 	return phrase.New("error.verdict", "verdict", journal.Verdict(v))
 }
 
-// submit commits a command, and returns an error unless it has taken effect. Handlers validate their input, so BadCommand
-// means errUpgrade unless refusals says otherwise.
+// submit commits a command, and returns an error unless it has taken effect.
 func (p *port) submit(cmd *journal.Command, refusals refusals) (journal.Result, error) {
 	result, err := p.Bank.Submit(cmd, time.Now().Add(submitTimeout))
 	switch verdict := result.Verdict; {
@@ -215,8 +211,6 @@ func (p *port) submit(cmd *journal.Command, refusals refusals) (journal.Result, 
 	case refusals[verdict] != nil:
 		return result, refusals[verdict]
 	case verdict == journal.NotUpgraded:
-		return result, errUpgradeAll
-	case verdict == journal.BadCommand:
 		return result, errUpgrade
 	default:
 		return result, unexpectedVerdict(verdict)

@@ -24,7 +24,5 @@ func TestCustomerActions_ReportTheJournalsVerdict(t *testing.T) {
 	}
 	f("unblock", journal.NotAllowed, http.StatusConflict, "has just added or ended a block")
 	f("block", journal.TooMany, http.StatusConflict, "this one was not recorded")
-	f("unlock", journal.BadCommand, http.StatusServiceUnavailable, "the journal refused the change")
-	f("reset-factors", journal.BadCommand, http.StatusServiceUnavailable, "the journal refused the change")
-	f("block", journal.BadCommand, http.StatusConflict, "not all coordinators know this command")
+	f("block", journal.NotUpgraded, http.StatusConflict, "not all nodes know this command")
 }

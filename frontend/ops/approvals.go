@@ -31,7 +31,7 @@ func (p *port) approvalRoutes() []route {
 	}
 }
 
-// requests returns those of all kinds that wait. A Bank that was written before View has only the stored commands.
+// requests returns those of all kinds that wait. A Bank without View has only the stored commands.
 func (p *port) requests() (all []journal.Request) {
 	if p.Operators == nil {
 		return nil
@@ -181,7 +181,6 @@ func (p *port) decideRequest(approve bool) http.HandlerFunc {
 			}
 		}
 		var q journal.Request
-		approved := func() {}
 		p.perform(w, r, action{
 			name: name, reason: in.Reason, attributes: []any{"request", number}, selfAudited: true, concurrent: true,
 			preview: func(*Members) (more sentences, err error) {
@@ -191,7 +190,7 @@ func (p *port) decideRequest(approve bool) http.HandlerFunc {
 					return nil, p.whyDropped(number, api.NotFound("problem.request-unknown", "value", api.Quote(r.PathValue("request"))))
 				}
 				if q = all[i]; approve {
-					more, approved, err = p.previewApproval(r, &q)
+					more, err = p.previewApproval(r, &q)
 				} else if q.Verb == journal.VerbAllowWidening {
 					more = sentences{phrase.New("effect.values-rejected")}
 				}
@@ -201,7 +200,6 @@ func (p *port) decideRequest(approve bool) http.HandlerFunc {
 			do: func(context.Context, *Change) error {
 				return p.commitDecision(&q, q.Decision(approve, caller(r), in.Reason))
 			},
-			completed: func(*Change) { approved() },
 		})
 	}
 }
@@ -218,7 +216,7 @@ func (p *port) commitDecision(q *journal.Request, decision *journal.Command) err
 	case err != nil, result.Verdict == journal.Done, result.Verdict == journal.Repeated:
 		return err
 	case result.Verdict == journal.NotUpgraded:
-		return errUpgradeAll
+		return errUpgrade
 	}
 	// The verdict may also be that of the request's own command.
 	return p.whyDropped(q.Number, api.Refuse("problem.request-overtaken", "number", q.Number))

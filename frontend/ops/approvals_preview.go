@@ -8,15 +8,14 @@ import (
 	"netbank/cluster/phrase"
 )
 
-// previewApproval describes what a request would do now, or returns why the caller cannot approve it. approved is to be
-// called after the approval.
-func (p *port) previewApproval(r *http.Request, q *journal.Request) (effect sentences, approved func(), err error) {
+// previewApproval describes what a request would do now, or returns why the caller cannot approve it.
+func (p *port) previewApproval(r *http.Request, q *journal.Request) (effect sentences, err error) {
 	if err := p.checkApprover(r, q.Operator, q.At); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	switch body := q.Command.Body.(type) {
 	case *command.Command_RecoverCustomer:
-		return p.approveRecovery(body.RecoverCustomer)
+		effect, err = p.approveRecovery(body.RecoverCustomer)
 	case *command.Command_SetBankLimits:
 		effect, err = p.approveLimits(r.Context(), body.SetBankLimits)
 	case *command.Command_RemoveCustomer:
@@ -46,7 +45,7 @@ func (p *port) previewApproval(r *http.Request, q *journal.Request) (effect sent
 	case *command.Command_ApproveResolution:
 		effect, err = p.previewProposal(body.ApproveResolution)
 	}
-	return effect, func() {}, err
+	return effect, err
 }
 
 func (p *port) previewProposal(c *command.ApproveResolution) (_ sentences, err error) {

@@ -70,7 +70,7 @@ func (p *port) sendBackup(w http.ResponseWriter, r *http.Request) bool {
 // noteBackup records the time of a backup in the journal, from which every coordinator reports it as a metric.
 func (p *port) noteBackup() {
 	_, err := p.submit(&journal.Command{Body: &command.Command_NoteBackup{NoteBackup: &command.NoteBackup{}}}, nil)
-	if err != nil && !errors.Is(err, errUpgradeAll) {
+	if err != nil {
 		p.Logger.Warn("ops: a backup was sent, but its time could not be recorded in the journal", "error", err)
 	}
 }

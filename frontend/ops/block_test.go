@@ -2,7 +2,6 @@ package ops
 
 import (
 	"encoding/json"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -23,7 +22,7 @@ func checkBlockContract(c *contract, b *fakeBank) {
 		c.check(h, "POST", path, "", set, 401, "Authorization", "Bearer x")
 		c.check(h, "POST", path, "", set, 403, "Sec-Fetch-Site", "same-site")
 		c.check(h, "POST", path, "", set, 404)
-		c.check(newPort(c.t, &fakeBank{verdict: journal.BadCommand}), "POST", path, "", set, 409)
+		c.check(newPort(c.t, &fakeBank{verdict: journal.NotUpgraded}), "POST", path, "", set, 409)
 		c.check(newPort(c.t, &fakeBank{err: cluster.ErrNoLeader}), "POST", path, "", set, 503)
 	}
 }
@@ -103,13 +102,5 @@ func TestBlockingACustomer(t *testing.T) {
 	}
 	if len(b.notes) > 0 {
 		t.Errorf("the journal enters it into the audit by itself, but there are notes: %v", b.notes)
-	}
-}
-
-// While nodes are upgraded, the operator is told what else keeps a thief out.
-func TestBlockingThatOldCoordinatorsDoNotKnowSaysWhatToDoInstead(t *testing.T) {
-	w := send(newPort(t, &fakeBank{verdict: journal.BadCommand}), "POST", "/api/v1/customers/wang/block", token, `{"reason":"x"}`)
-	if w.Code != http.StatusConflict || !strings.Contains(w.Body.String(), "nothing was changed") || !strings.Contains(w.Body.String(), "resetPassword") {
-		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }

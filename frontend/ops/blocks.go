@@ -54,8 +54,8 @@ func (l blockList) staying(except *command.ListedBlock) (effect sentences) {
 	return effect
 }
 
-// needNumbers reports whether a command must name its block. The first and only one needs no number, so that it can be ended
-// while coordinators of earlier versions run.
+// needNumbers reports whether a command must name its block. The first and only one needs no number: the journal may
+// have it from before blocks were listed.
 func (l blockList) needNumbers() bool {
 	return len(l.Blocks) > 1 || l.Blocks[0].Number > 1 || l.Blocks[0].Spared
 }
@@ -123,10 +123,8 @@ func (l blockList) endWith(c *command.RecoverCustomer, number *uint64) error {
 }
 
 var (
-	errUpgradeToBlock = api.Refuse("problem.upgrade-to-block")
-	errUpgradeToList  = api.Refuse("problem.upgrade-to-list")
-	errBlocksFull     = api.Refuse("problem.blocks-full", "n", journal.BlocksMax)
-	errBlocksChanged  = api.Refuse("problem.blocks-changed")
+	errBlocksFull    = api.Refuse("problem.blocks-full", "n", journal.BlocksMax)
+	errBlocksChanged = api.Refuse("problem.blocks-changed")
 )
 
 func (p *port) block(w http.ResponseWriter, r *http.Request) { p.setBlock(w, r, true) }
@@ -146,15 +144,11 @@ func (p *port) setBlock(w http.ResponseWriter, r *http.Request, on bool) {
 	}
 	c := &command.BlockCustomer{Customer: uint64(customer.ID), On: on, Reason: reason, Operator: caller(r)}
 	effect, err := p.prepareBlock(r, c, &customer)
-	upgrade := errUpgradeToBlock
-	if c.Beside || c.Number != 0 {
-		upgrade = errUpgradeToList
-	}
 	p.perform(w, r, action{
 		name: name, reason: reason, attributes: []any{"customer", customer.ID}, selfAudited: true, concurrent: true, idempotent: true,
 		preview:  func(*Members) (sentences, error) { return effect, err },
 		command:  &journal.Command{Body: &command.Command_BlockCustomer{BlockCustomer: c}},
-		refusals: refusals{journal.NotFound: errNoCustomer, journal.BadCommand: upgrade, journal.TooMany: errBlocksFull, journal.NotAllowed: errBlocksChanged},
+		refusals: refusals{journal.NotFound: errNoCustomer, journal.TooMany: errBlocksFull, journal.NotAllowed: errBlocksChanged},
 	})
 }
 

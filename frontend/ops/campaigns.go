@@ -61,7 +61,7 @@ func (p *port) meetsOutage(c *journal.Campaign, step int) bool {
 	})
 }
 
-// findCampaigns returns what a query selects, or answers why it cannot. Before the upgrade there are none.
+// findCampaigns returns what a query selects, or answers why it cannot.
 func (p *port) findCampaigns(w http.ResponseWriter, q journal.CampaignQuery) ([]journal.Campaign, bool) {
 	if p.Campaigns == nil || p.worker() {
 		fail(w, p.noJournal("subject.campaigns"))

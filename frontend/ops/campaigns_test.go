@@ -65,7 +65,7 @@ const (
 
 func checkCampaignContract(c *contract) {
 	h, j := campaignPort(c.t)
-	c.check(h, "GET", campaignsPath, "", "", 200) // before the upgrade
+	c.check(h, "GET", campaignsPath, "", "", 200) // before counting has begun
 	c.check(h, "GET", campaignsPath, "?days=-1", "", 400)
 	c.check(h, "GET", campaignsPath, "?partner=9", "", 400)
 	j.stateCapacity(1000)

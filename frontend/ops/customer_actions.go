@@ -49,15 +49,7 @@ func (p *port) customerRoutes() []route {
 
 var errNoCustomer = api.NotFound("problem.no-customer")
 
-// customerRefusals are those of unlock and reset-factors. Operators get no 409 at these routes, so a command that
-// coordinators do not know is answered with 503.
-var customerRefusals = refusals{
-	journal.NotFound:   errNoCustomer,
-	journal.BadCommand: unavailable(unexpectedVerdict(journal.BadCommand), phrase.New("remedy.repeat")),
-}
-
-// ByID, followed by a customer's id, may stand wherever the API takes a user name. No user name has a space, so a node of an
-// earlier version finds nobody instead of somebody else.
+// ByID, followed by a customer's id, may stand wherever the API takes a user name. No user name has a space.
 const ByID = "id "
 
 // findCustomer looks a customer up by user name, or ByID.
@@ -126,7 +118,7 @@ func (p *port) resetFactors(w http.ResponseWriter, r *http.Request) {
 		name: journal.VerbReset, reason: reason, attributes: []any{"customer", customer.ID}, selfAudited: true, concurrent: true, idempotent: true,
 		preview:  says(append(effect, p.stoppedOfCustomer(customer.ID)...)...),
 		command:  &journal.Command{Body: &command.Command_ResetFactors{ResetFactors: reset}},
-		refusals: customerRefusals,
+		refusals: refusals{journal.NotFound: errNoCustomer},
 	})
 }
 
@@ -163,7 +155,7 @@ func (p *port) unlock(w http.ResponseWriter, r *http.Request) {
 		name: name, reason: reason, attributes: []any{"customer", customer.ID}, concurrent: true, idempotent: true,
 		preview:  func(*Members) (sentences, error) { return nil, refusal },
 		command:  cmd,
-		refusals: customerRefusals,
+		refusals: refusals{journal.NotFound: errNoCustomer},
 		response: func(dry bool) any {
 			done := Unlocked{Result: "unlocked", Blocked: block.At != 0, CodesLocked: codesLocked != 0}
 			if dry {

@@ -50,9 +50,6 @@ func (p *port) recoverCustomer(w http.ResponseWriter, r *http.Request) {
 			if secrets.Code != "" || secrets.TOTP != "" {
 				done.Recovery = secrets
 			}
-			if !done.Waits {
-				p.tellPhone(&customer, journal.Credentials(c.Replaces), true)
-			}
 		},
 	})
 }
@@ -145,17 +142,17 @@ func keeps(ids [][]byte, mandate string) bool {
 	return slices.ContainsFunc(ids, func(id []byte) bool { return journal.MandateID(id).String() == mandate })
 }
 
-// approveRecovery tells the second operator what a recovery would do. The caller calls approved after the commit.
-func (p *port) approveRecovery(c *command.RecoverCustomer) (effect sentences, approved func(), err error) {
+// approveRecovery tells the second operator what a recovery would do.
+func (p *port) approveRecovery(c *command.RecoverCustomer) (sentences, error) {
 	customer, err := p.findCustomer(fmt.Sprint(ByID, c.Customer))
-	if err == nil && c.PhoneOnly {
-		return p.previewPhone(c, &customer), func() { p.tellPhone(&customer, journal.Credentials(c.Replaces), false) }, nil
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
-		// The console asks again if the preview has changed, so it must not list what the thief can add to.
-		effect, err = p.previewRecovery(c, &customer, false)
+	if c.PhoneOnly {
+		return p.previewPhone(c, &customer), nil
 	}
-	return effect, func() { p.tellPhone(&customer, journal.Credentials(c.Replaces), true) }, err
+	// The console asks again if the preview has changed, so it must not list what the thief can add to.
+	return p.previewRecovery(c, &customer, false)
 }
 
 // previewRecovery says what the command would do now, with or without a list of the payments, passkeys and mandates that it ends.
@@ -239,7 +236,7 @@ func (p *port) previewFactors(c *command.RecoverCustomer, customer *journal.Cust
 	if c.PhoneOnly && replaces == 0 { // there is nothing to tell
 		return effect
 	}
-	if len(customer.PhoneSealed) > 0 && p.Notify != nil {
+	if len(customer.PhoneSealed) > 0 && p.HasMessageGateway {
 		return append(effect, phrase.New("effect.phone-told", "digits", ending(customer.PhoneSealed)))
 	}
 	return append(effect, phrase.New("effect.nobody-told"))

@@ -49,7 +49,7 @@ type Peers interface {
 	ID() journal.NodeID
 	// Worker reports whether this node has no journal.
 	Worker() bool
-	// DialOperator connects to a coordinator. The error is errors.ErrUnsupported if its version takes no forwarded requests.
+	// DialOperator connects to a coordinator.
 	DialOperator(ctx context.Context, node journal.NodeID) (net.Conn, error)
 	// ServeOperators makes serve the handler of the connections that other nodes dial.
 	ServeOperators(serve func(from journal.NodeID, conn net.Conn))
@@ -111,7 +111,7 @@ func (p *port) connect(r *http.Request) (journal.NodeID, net.Conn, error) {
 	defer cancel()
 	for {
 		leader, conn, err := p.dialLeader(ctx)
-		if err == nil || errors.Is(err, errLeading) || errors.Is(err, errSecondHop) || errors.Is(err, errors.ErrUnsupported) {
+		if err == nil || errors.Is(err, errLeading) || errors.Is(err, errSecondHop) {
 			return leader, conn, err
 		}
 		select {

@@ -200,12 +200,6 @@ func changeWithoutAnAnswer(t *testing.T) {
 	expectAnswer(t, follower.askAs("ann", "GET", "/api/v1/audit", ""), 200, HeaderStale+":[the leader, node 1, does not answer")
 }
 
-func TestForward_AnOldLeaderIsNamed(t *testing.T) {
-	n := fakeNetwork{dial: func(context.Context) error { return errors.ErrUnsupported }}
-	expectAnswer(t, n.join(t, 2, 1).askAs("ann", "POST", undrainPath, withReason), 409, `"code":"not-leader"`, `"remedy":"ask node 1"`)
-	expectAnswer(t, n.join(t, 4, 1).askAs("ann", "GET", "/api/v1/audit", ""), 404, `"code":"no-journal"`, `"operator":"https://10.0.0.1:9090"`)
-}
-
 func TestForward_ReadsWaitForAHungLeaderOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := fakeNetwork{dial: func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }}

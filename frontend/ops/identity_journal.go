@@ -3,7 +3,6 @@ package ops
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -79,9 +78,7 @@ func (p *port) readHolder(s journal.ConsoleSession) api.Identity {
 func (p *port) askHolder(ctx context.Context, s journal.ConsoleSession) api.Identity {
 	unchecked := api.Identity{Unchecked: true}
 	_, conn, err := p.connectForRead(ctx)
-	if errors.Is(err, errors.ErrUnsupported) {
-		return sharedHolder(s)
-	} else if err != nil {
+	if err != nil {
 		return unchecked
 	}
 	defer conn.Close()
@@ -97,10 +94,7 @@ func (p *port) askHolder(ctx context.Context, s journal.ConsoleSession) api.Iden
 	}
 	defer resp.Body.Close()
 	var who api.Identity
-	switch {
-	case resp.StatusCode == http.StatusNotFound: // a leader of an earlier version has neither personal tokens nor sign-outs
-		return sharedHolder(s)
-	case resp.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(resp.Body, LineBytesMax)).Decode(&who) != nil:
+	if resp.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(resp.Body, LineBytesMax)).Decode(&who) != nil {
 		return unchecked
 	}
 	return who

@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -36,10 +35,6 @@ func ReadCustomers(r io.Reader, options record.Options) (*record.Batch, error) {
 func ReadPartners(r io.Reader, options record.Options) (*record.Batch, error) {
 	return imports.ReadPartners(r, options)
 }
-
-// Lines returns the lines of an import. Of a line with more than api.LineBytesMax bytes, it returns only the beginning, which
-// is longer than that, too.
-func Lines(from io.Reader) *bufio.Scanner { return record.Lines(from, api.LineBytesMax) }
 
 func (p *port) importPartners(w http.ResponseWriter, r *http.Request) {
 	p.importLines(w, r, imports.Options{OfPartners: true}) // they are few, and one may need a new certificate

@@ -77,7 +77,7 @@ var wideningRefusals = refusals{
 // changesPerCommand fill about half an entry of the log.
 const changesPerCommand = 200
 
-// listWidenings makes the approval hold for each value by itself, unless a coordinator is still to be upgraded.
+// listWidenings makes the approval hold for each value by itself.
 func (p *port) listWidenings(allow *command.AllowWidening, changes []imports.Change) error {
 	for page := range slices.Chunk(changes, changesPerCommand) {
 		list := &command.ListWidenings{Digest: allow.Digest}
@@ -85,13 +85,7 @@ func (p *port) listWidenings(allow *command.AllowWidening, changes []imports.Cha
 			list.Values = append(list.Values, c.Value)
 			list.Changes = append(list.Changes, c.Listed)
 		}
-		result, err := p.submit(&journal.Command{Body: &command.Command_ListWidenings{ListWidenings: list}}, wideningRefusals)
-		if result.Verdict == journal.NotUpgraded {
-			for _, shown := range allow.Shown {
-				shown.Scope = 0
-			}
-			return nil
-		}
+		_, err := p.submit(&journal.Command{Body: &command.Command_ListWidenings{ListWidenings: list}}, wideningRefusals)
 		if err != nil {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 const ImportActsMax = imports.ActsMax
 
 // PhoneOpener is implemented by Credentials that can read what is stored. Without it, an import does not notice which
-// credentials it replaces, and no phone is told.
+// credentials it replaces.
 type PhoneOpener = imports.PhoneOpener
 
 // importAudit audits what the lines of one import have widened and replaced.
@@ -47,7 +47,6 @@ func (a *importAudit) add(e *imports.Effect) {
 		return
 	}
 	a.audit(a.request, verb, "done", append(attributes, "reason", a.reason)...)
-	a.tellPhone(&e.Old, e.Replaced, false)
 	if a.replaced.Add(1) <= ImportActsMax {
 		a.commitAuditEvent(a.request, verb, a.reason, attributes)
 	}
@@ -63,13 +62,6 @@ func (a *importAudit) listRest() {
 			ids = strconv.AppendUint(append(ids, ' '), a.rest[0], 10)
 		}
 		a.commitAuditEvent(a.request, journal.VerbImportWidened, a.reason, []any{path.Base(a.request.URL.Path), string(ids[1:])})
-	}
-}
-
-// tellPhone reports replaced credentials to the phone that the customer had before.
-func (p *port) tellPhone(old *journal.Customer, replaced journal.Credentials, recovered bool) {
-	if phone := p.phoneOf(old.ID, old.PhoneSealed); phone != "" && p.Notify != nil {
-		p.Notify(phone, old.Locale, replaced, recovered)
 	}
 }
 

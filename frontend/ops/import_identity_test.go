@@ -29,7 +29,7 @@ func TestImport_AsksWhetherItIsTheSamePerson(t *testing.T) {
 		return send(h, "POST", "/api/v1/customers"+query, token, strings.Replace(customerLine, old, with, 1)).Body.String()
 	}
 	for _, query := range []string{"", "?dryRun=1"} {
-		b := &fakeBank{} // it takes everything, as a journal does during an upgrade
+		b := &fakeBank{} // it takes everything
 		if got := post(b, query, "", ""); !strings.Contains(got, asks) || !strings.Contains(got, "samePerson") || len(b.commands) != 0 {
 			t.Errorf("%q: %s; %d commands", query, got, len(b.commands))
 		}
@@ -53,7 +53,7 @@ func TestImport_AsksWhetherItIsTheSamePerson(t *testing.T) {
 	if got := post(&fakeBank{verdict: journal.Exists}, "", `0007"`, `0001"`); !strings.Contains(got, asks) {
 		t.Errorf("when only the journal notices: %s", got)
 	}
-	if got := post(&fakeBank{verdict: journal.BadCommand}, "", `{`, `{"samePerson":false,`); !strings.Contains(got, "finish the upgrade") {
+	if got := post(&fakeBank{verdict: journal.NotUpgraded}, "", `{`, `{"samePerson":false,`); !strings.Contains(got, "finish the upgrade") {
 		t.Errorf("during an upgrade: %s", got)
 	}
 }

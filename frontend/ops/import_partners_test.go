@@ -45,7 +45,7 @@ func TestImportTakesIBANsAndSaysWhatIsWrongWithThem(t *testing.T) {
 	}
 	f(&fakeBank{}, strings.Replace(line, "de89", "de88", 1), "check digits")
 	f(&fakeBank{verdict: journal.KeyConflict}, line, "another customer has one of these IBANs")
-	f(&fakeBank{verdict: journal.BadCommand}, line, "finish the upgrade")
+	f(&fakeBank{verdict: journal.NotUpgraded}, line, "finish the upgrade")
 }
 
 func TestImportDoesNotShowAWebhookSecretThatItRefuses(t *testing.T) {

@@ -61,7 +61,7 @@ func (p *port) checkQuorum() quorumCheck {
 				if err == nil {
 					conn.Close()
 				}
-				silent[i] = err != nil && !errors.Is(err, errors.ErrUnsupported)
+				silent[i] = err != nil
 			})
 		}
 		dials.Wait()
@@ -171,10 +171,6 @@ func (p *port) answerWithoutLeader(w http.ResponseWriter, r *http.Request, asked
 	leader, err := tried.leader, tried.err
 	out := &leaderlessWriter{ResponseWriter: w}
 	switch {
-	case errors.Is(err, errors.ErrUnsupported):
-		api.MarkStale(w.Header(), phrase.New("quorum.leader-old", "n", leader))
-		local(w, r)
-		return
 	case errors.Is(err, errSecondHop):
 		api.MarkStale(w.Header(), phrase.New("quorum.leader-new", "n", leader))
 		local(w, r)

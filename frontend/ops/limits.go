@@ -98,7 +98,6 @@ func (p *port) setLimits(w http.ResponseWriter, r *http.Request) {
 		name: journal.VerbLimits, reason: in.Reason, attributes: []any{"limits", set.Detail}, selfAudited: true, concurrent: true, idempotent: true,
 		preview: func(*Members) (sentences, error) { return v.preview(set) },
 		command: cmd, approval: raises,
-		refusals: refusals{journal.NotUpgraded: errUpgrade},
 		completed: func(done *Change) {
 			if !raises { // it does if another operator has lowered the limit meanwhile
 				p.findRequest(cmd, done)

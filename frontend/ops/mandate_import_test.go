@@ -84,11 +84,11 @@ func checkMovingContract(c *contract) {
 		c.check(b.h, "POST", path, "", body, 403, "Sec-Fetch-Site", "same-site")
 		b.err = cluster.ErrNoLeader
 		c.check(b.h, "POST", path, "", body, 503)
-		b.err, b.version = nil, journal.VersionSecurity
+		b.err, b.upgrading = nil, true
 		if path != readmit {
 			c.check(b.h, "POST", path, "", body, 409)
 		}
-		b.version = journal.VersionNewest
+		b.upgrading = false
 	}
 	says(pages, "?dryRun=1", `"status":"new"`, "customer 2 was removed", "CNY 1001.00 is above that of partner 1, CNY 1000.00")
 	c.check(b.h, "POST", pages, "", bodies[pages], 409)

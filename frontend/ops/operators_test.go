@@ -1,10 +1,8 @@
 package ops
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -43,7 +41,7 @@ func (s *staffBank) Submit(c *journal.Command, deadline time.Time) (journal.Resu
 		return s.fakeBank.Submit(c, deadline)
 	}
 	c.Id = []byte(rand.Text()[:16])
-	results, _, err := s.m.Apply(1, &journal.Batch{Version: journal.VersionOf(c), Term: 1, StampMs: int64(s.Now()), Commands: []*journal.Command{c}}, nil, nil)
+	results, _, err := s.m.Apply(1, &journal.Batch{Version: journal.VersionNewest, Term: 1, StampMs: int64(s.Now()), Commands: []*journal.Command{c}}, nil, nil)
 	return results[0], err
 }
 
@@ -228,11 +226,6 @@ func TestForwarding_TheLeaderRefusesATokenWhoseRemovalAFollowerHasMissed(t *test
 	leader.port(func(c *Config) { c.Peers = fakePeers{&network, 1} })
 	ann := follower.add("ann", "operator")
 	expectAnswer(t, send(follower.port(func(c *Config) { c.Peers = fakePeers{&network, 2} }), "GET", "/api/v1/audit", ann, ""), 401)
-}
-
-func TestWorker_TakesSharedSessionsUnderALeaderThatKnowsNoSignOuts(t *testing.T) {
-	network := fakeNetwork{dial: func(context.Context) error { return errors.ErrUnsupported }}
-	newTab(t, network.join(t, 4, 1), "").signIn(token).open("/support").shows(200, "Sign out")
 }
 
 func TestARequestByCertificateIsToldThatNoTokenCanApproveIt(t *testing.T) {

@@ -107,8 +107,8 @@ type Config struct {
 	HasIdentityProvider bool
 	// ResetPage is the address at which customers enter that code.
 	ResetPage string
-	// Notify tells a phone that an import or a recovery has replaced credentials. It must not wait. nil: there is no gateway.
-	Notify func(phone, locale string, replaced journal.Credentials, recovered bool)
+	// HasMessageGateway says that customers are told when their credentials are replaced.
+	HasMessageGateway bool
 	// InDoubt returns the oldest payments that are in doubt or being reversed; nil: the node has no journal.
 	InDoubt func(max int) ([]journal.Payment, error)
 	// Events returns the feed's next events after a cursor, without waiting for new ones; nil: the node has no journal.

@@ -8,7 +8,6 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/phrase"
-	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/ops/internal/console"
 )
 
@@ -29,8 +28,6 @@ func (p *port) partnerLockRoutes() []route {
 	}
 }
 
-var errUpgradeToLock = api.Refuse("problem.upgrade-to-lock")
-
 // lockPartner returns the handler that locks a partner, or ends one lock.
 func (p *port) lockPartner(on bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -49,15 +46,11 @@ func (p *port) lockPartner(on bool) http.HandlerFunc {
 		}
 		lock := &command.LockPartner{Partner: uint32(partner.ID), On: on, Reason: in.Reason, Operator: caller(r)}
 		effect, err := prepare(r, lock, &partner)
-		upgrade := errUpgradeToLock
-		if lock.Beside || lock.Number != 0 {
-			upgrade = errUpgradeToList
-		}
 		p.perform(w, r, action{
 			name: name, reason: in.Reason, attributes: []any{"partner", partner.ID}, selfAudited: true, concurrent: true, idempotent: true,
 			preview:  func(*Members) (sentences, error) { return effect, err },
 			command:  &journal.Command{Body: &command.Command_LockPartner{LockPartner: lock}},
-			refusals: refusals{journal.NotFound: errNoPartner, journal.NotUpgraded: upgrade, journal.TooMany: errBlocksFull, journal.NotAllowed: errBlocksChanged},
+			refusals: refusals{journal.NotFound: errNoPartner, journal.TooMany: errBlocksFull, journal.NotAllowed: errBlocksChanged},
 		})
 	}
 }

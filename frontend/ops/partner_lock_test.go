@@ -44,7 +44,7 @@ func TestPartnerLock_IsShownAndNoImportEndsIt(t *testing.T) {
 	f("POST", "/api/v1/partners", strings.Replace(nightly, "true", "false", 1), "loses requireActivation", "!lock")
 
 	b.verdict = journal.NotUpgraded
-	f("POST", lock, reason, "nothing was changed", "fingerprints")
+	f("POST", lock, reason, "nothing was changed")
 }
 
 func TestPartnerLock_WhySaysItOfWhatHasNotEnded(t *testing.T) {

@@ -73,7 +73,7 @@ func (b *partnerBank) Submit(c *journal.Command, _ time.Time) (journal.Result, e
 	}
 	b.count++
 	c.Id = binary.BigEndian.AppendUint64(make([]byte, 8), b.count)
-	results, _, err := b.m.Apply(1, &journal.Batch{Version: journal.VersionOf(c), Term: 1, StampMs: int64(b.now), Commands: []*journal.Command{c}}, nil, nil)
+	results, _, err := b.m.Apply(1, &journal.Batch{Version: journal.VersionNewest, Term: 1, StampMs: int64(b.now), Commands: []*journal.Command{c}}, nil, nil)
 	return results[0], err
 }
 

@@ -58,11 +58,6 @@ func (p *port) decidePhone(w http.ResponseWriter, r *http.Request, c *command.Re
 		},
 		command:  &journal.Command{Body: &command.Command_RecoverCustomer{RecoverCustomer: c}},
 		refusals: refusals{journal.NotFound: errNoCustomer, journal.KeyConflict: errOtherPerson, journal.ConsentDiffers: notInDoubt},
-		completed: func(done *Change) {
-			if !done.Waits {
-				p.tellPhone(customer, journal.Credentials(c.Replaces), false)
-			}
-		},
 	})
 }
 

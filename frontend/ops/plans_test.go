@@ -62,9 +62,9 @@ func checkPlanContract(c *contract) {
 		c.check(clusterPort(c.t, &fakeBank{worker: true}, three()), "POST", path, "", body(), 404)
 		j.err = cluster.ErrNoLeader
 		c.check(h, "POST", path, "", body(), 503)
-		j.err, j.version = nil, journal.VersionMandates
+		j.err, j.upgrading = nil, true
 		c.check(h, "POST", path, "", body(), 409)
-		j.version = journal.VersionNewest
+		j.upgrading = false
 		c.check(h, "POST", path, "", body(), 200)
 		c.check(h, "GET", plans, "", "", 200)
 		then()

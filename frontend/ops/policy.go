@@ -81,18 +81,9 @@ func (p *port) setPolicy(w http.ResponseWriter, r *http.Request) {
 	changes := policyDifferences(&now, &in)
 	detail := phrase.Join("join.clauses", changes...).String()
 	if redirectShareOf(&in, &now) == now.RedirectShare {
-		put.RedirectShare = 0 // so that the other settings can be changed during a rolling upgrade
+		put.RedirectShare = 0 // a share that was never set stays unset
 	}
-	if int(put.GetCoreCapacity()) == now.CoreCapacity {
-		put.CoreCapacity = nil // the same
-	}
-	if int(put.GetLineWaitMaxMs()) == 1000*now.LineWaitMaxSeconds {
-		put.LineWaitMaxMs = nil // the same
-	}
-	if int(put.GetProviderRate()) == now.ProviderRate {
-		put.ProviderRate = nil // the same
-	}
-	put.RaisesSeats = mayRaiseSeats(&now, &in) && p.Levers.Approval() // otherwise it also works during a rolling upgrade
+	put.RaisesSeats = mayRaiseSeats(&now, &in) && p.Levers.Approval()
 	cmd := &journal.Command{Body: &command.Command_PutPolicy{PutPolicy: put}}
 	p.perform(w, r, action{
 		name: "policy", reason: in.Reason, standalone: true, selfAudited: true, approval: put.RaisesSeats, attributes: []any{"changes", detail},
@@ -109,7 +100,7 @@ func (p *port) setPolicy(w http.ResponseWriter, r *http.Request) {
 				return err
 			case verdict == journal.NotAllowed:
 				return stalePolicy(p.Levers.Policy())
-			case verdict == journal.BadCommand && journal.KindSince(cmd) > journal.Version:
+			case verdict == journal.NotUpgraded:
 				return errUpgrade
 			case verdict != journal.Done:
 				return phrase.Error("error.verdict-policy", "verdict", verdict)

@@ -116,27 +116,27 @@ func TestAPolicyOutOfItsBoundsNamesThem(t *testing.T) {
 func TestTheRedirectShareStaysIfARequestLeavesItOut(t *testing.T) {
 	d := newFakeSettings()
 	h := settingsPort(t, &fakeBank{}, three(), d)
-	f := func(fields, word string, want float64, since uint32) {
+	f := func(fields, word string, want float64) {
 		t.Helper()
 		said := post(t, h, "/api/v1/policy", fmt.Sprintf(`{"fence":%d,"weights":{},"seats":64,"closed":[],%s,"reason":"x"}`, d.Policy().Version, fields), 200)
 		var now Policy
 		if err := json.Unmarshal(send(h, "GET", "/api/v1/policy", token, "").Body.Bytes(), &now); err != nil {
 			t.Fatal(err)
 		}
-		if needs := journal.KindSince(d.moved[len(d.moved)-1]); !strings.Contains(said, word) || now.RedirectShare != want || needs != since {
-			t.Errorf("%s: the share is %v, the command needs version %d: %s", fields, now.RedirectShare, needs, said)
+		if !strings.Contains(said, word) || now.RedirectShare != want {
+			t.Errorf("%s: the share is %v: %s", fields, now.RedirectShare, said)
 		}
 	}
-	f(`"shares":{"express":0.2},"redirectShare":0.5`, "express is guaranteed 20 %", 0.5, journal.Version)
-	f(`"shares":{"express":0.2},"redirectShare":0.3`, "redirect customers get 30 % of the core in a rush of debits instead of 50 %", 0.3, journal.VersionMandates)
-	f(`"shares":{"express":0.1}`, "express is guaranteed 10 %", 0.3, journal.Version)
-	f(`"shares":{"express":0.8}`, "redirect customers get only the other 20 %", 0.3, journal.Version)
+	f(`"shares":{"express":0.2},"redirectShare":0.5`, "express is guaranteed 20 %", 0.5)
+	f(`"shares":{"express":0.2},"redirectShare":0.3`, "redirect customers get 30 % of the core in a rush of debits instead of 50 %", 0.3)
+	f(`"shares":{"express":0.1}`, "express is guaranteed 10 %", 0.3)
+	f(`"shares":{"express":0.8}`, "redirect customers get only the other 20 %", 0.3)
 }
 
 func TestTheStatedCapacityStaysIfARequestLeavesItOut(t *testing.T) {
 	d := newFakeSettings()
 	h := settingsPort(t, &fakeBank{}, three(), d)
-	f := func(seats int, field, audited string, want int, since uint32) {
+	f := func(seats int, field, audited string, want int) {
 		t.Helper()
 		post(t, h, "/api/v1/policy", fmt.Sprintf(`{"fence":%d,"shares":{},"weights":{},"seats":%d,"closed":[],%s"reason":"x"}`, d.Policy().Version, seats, field), 200)
 		var now Policy
@@ -144,15 +144,15 @@ func TestTheStatedCapacityStaysIfARequestLeavesItOut(t *testing.T) {
 			t.Fatal(err)
 		}
 		last := d.moved[len(d.moved)-1]
-		if detail := last.GetPutPolicy().Detail; !strings.Contains(detail, audited) || now.CoreCapacity != want || journal.KindSince(last) != since {
-			t.Errorf("%s: the capacity is %d, the command needs version %d: %s", field, now.CoreCapacity, journal.KindSince(last), detail)
+		if detail := last.GetPutPolicy().Detail; !strings.Contains(detail, audited) || now.CoreCapacity != want {
+			t.Errorf("%s: the capacity is %d: %s", field, now.CoreCapacity, detail)
 		}
 	}
-	f(63, `"coreCapacity":0,`, "is 63 seats", 0, journal.Version)
-	f(63, `"coreCapacity":800,`, "stated as 800 payments a second instead of measured", 800, journal.VersionStatistics)
-	f(62, ``, "is 62 seats", 800, journal.Version)
-	f(62, `"coreCapacity":900,`, "stated as 900 payments a second instead of 800", 900, journal.VersionStatistics)
-	f(62, `"coreCapacity":0,`, "measured instead of stated as 900", 0, journal.VersionStatistics)
+	f(63, `"coreCapacity":0,`, "is 63 seats", 0)
+	f(63, `"coreCapacity":800,`, "stated as 800 payments a second instead of measured", 800)
+	f(62, ``, "is 62 seats", 800)
+	f(62, `"coreCapacity":900,`, "stated as 900 payments a second instead of 800", 900)
+	f(62, `"coreCapacity":0,`, "measured instead of stated as 900", 0)
 }
 
 // Earlier programs took a weight for a partner that does not exist. It must not stand in the way of another change.

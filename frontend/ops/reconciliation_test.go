@@ -49,7 +49,7 @@ func checkReconciliationContract(c *contract) {
 		j.behind = nil
 	}
 	c.check(h, "GET", "/api/v1/disagreements", "", "", 200)
-	j.version = journal.VersionDiffers
+	j.upgrading = true
 	c.check(h, "POST", reconciliationPath, "", good, 409)
 	for status, err := range map[int]error{500: errors.New("broken"), 504: cluster.ErrUnknown} {
 		j.err = err

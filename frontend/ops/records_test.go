@@ -20,16 +20,16 @@ import (
 // journalBank is a node with a real journal.
 type journalBank struct {
 	*fakeBank
-	t       testing.TB
-	m       *journal.Machine
-	now     journal.Millis
-	count   uint64
-	version uint32 // of batches that all coordinators understand
-	behind  error  // of Current
+	t         testing.TB
+	m         *journal.Machine
+	now       journal.Millis
+	count     uint64
+	upgrading bool  // every command is too new
+	behind    error // of Current
 }
 
 func newJournalBank(t testing.TB) *journalBank {
-	j := &journalBank{fakeBank: &fakeBank{}, t: t, m: journal.New(journal.NewMemoryStore(), journal.DefaultLimits()), now: journal.MillisOf(time.Now()), version: journal.VersionNewest}
+	j := &journalBank{fakeBank: &fakeBank{}, t: t, m: journal.New(journal.NewMemoryStore(), journal.DefaultLimits()), now: journal.MillisOf(time.Now())}
 	j.must(&journal.Command{Body: &command.Command_PutPartner{PutPartner: &command.PutPartner{Id: 1, Name: "Shop"}}})
 	j.must(&journal.Command{Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
 		Id: 1, Username: "wang", PasswordSealed: []byte("sealed"), TotpSealed: []byte("sealed"), Name: "Wang", Locale: "en", Accounts: []*command.Account{{Number: "1", Currency: "CNY"}},
@@ -42,12 +42,12 @@ func (j *journalBank) Submit(c *journal.Command, _ time.Time) (journal.Result, e
 	if j.err != nil {
 		return journal.Result{}, j.err
 	}
-	if journal.KindSince(c) > j.version {
-		return journal.Result{Verdict: journal.BadCommand}, nil
+	if j.upgrading {
+		return journal.Result{Verdict: journal.NotUpgraded}, nil
 	}
 	j.count++
 	c.Id = binary.BigEndian.AppendUint64(make([]byte, 8), j.count)
-	results, _, err := j.m.Apply(1, &journal.Batch{Version: j.version, Term: 1, StampMs: int64(j.now), Commands: []*journal.Command{c}}, nil, nil)
+	results, _, err := j.m.Apply(1, &journal.Batch{Version: journal.VersionNewest, Term: 1, StampMs: int64(j.now), Commands: []*journal.Command{c}}, nil, nil)
 	return results[0], err
 }
 

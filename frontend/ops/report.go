@@ -82,7 +82,7 @@ func (p *port) reportProblem(err error) error {
 	case errors.Is(err, report.ErrPartner):
 		return api.NotFound("problem.no-report-partner", "error", err)
 	case errors.Is(err, report.ErrNotCounting):
-		return unavailable(err, phrase.New("remedy.finish-upgrade"))
+		return unavailable(err, phrase.New("remedy.repeat"))
 	case errors.Is(err, cluster.ErrWorker):
 		return p.noJournal("subject.report")
 	case errors.Is(err, cluster.ErrUnavailable):

@@ -58,7 +58,7 @@ func TestReports_AnswersAndPages(t *testing.T) {
 	f(well, "/reports", 200, `<option value="2026-12" selected>`, "This month is not closed")
 	f(well, "/reports?month=2026-11&lang=zh-CN", 200, "已结月", "=1&#43;1 &lt;b&gt;")
 	f(well, "/reports?month=../audit", 400, "not a month", `<select id="month"`)
-	f(reporttest.Bank{Upgrades: true}, "/reports", 503, "when all nodes are upgraded")
+	f(reporttest.Bank{Upgrades: true}, "/reports", 503, "first has a leader")
 	f(well, "/reports/file?month=2026-11&partner=1&format=csv&lang=zh-CN", 200, "\ufeffreport,2026年11月付款月报")
 	f(well, "/reports/file?month=2026-11&format=pdf", 400, "use json, csv, html or text")
 }

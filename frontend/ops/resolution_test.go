@@ -85,9 +85,3 @@ func TestResolve_WaitsForAnotherOperatorIfTheNodeRequiresApproval(t *testing.T) 
 		t.Errorf("it is %v; the audit has %+v", now.State, a)
 	}
 }
-
-func TestResolve_IsRefusedWhileACoordinatorIsToBeUpgraded(t *testing.T) {
-	j := newJournalBank(t)
-	j.version = journal.VersionDiffers
-	sendAs(t, j.port(nil), "ann", "POST", pathOf(j.paymentIn(journal.StateInDoubt), "resolve"), paid, 409, "upgrade netbank on all coordinators")
-}

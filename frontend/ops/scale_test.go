@@ -80,7 +80,7 @@ func (d *fakeSettings) Move(c *journal.Command) (journal.Verdict, error) {
 	d.moved = append(d.moved, c)
 	c.Id = make([]byte, 16)
 	c.Id[0] = byte(len(d.moved))
-	results, _, err := d.m.Apply(1, &journal.Batch{Version: journal.VersionOf(c), Term: 1, StampMs: int64(d.now), Commands: []*journal.Command{c}}, nil, nil)
+	results, _, err := d.m.Apply(1, &journal.Batch{Version: journal.VersionNewest, Term: 1, StampMs: int64(d.now), Commands: []*journal.Command{c}}, nil, nil)
 	return results[0].Verdict, err
 }
 

@@ -41,7 +41,7 @@ func (p *port) openStatement(r *http.Request, format statement.Format) (*stateme
 	case format.MediaType() == "":
 		return nil, api.Invalid("problem.statement-format", "value", api.Quote(string(format)))
 	case p.Statements == nil:
-		return nil, statement.ErrUpgrade
+		return nil, statement.ErrNotBegun
 	}
 	partner := journal.WholeBank
 	if query := r.URL.Query(); query.Has("partner") {
@@ -63,8 +63,8 @@ func (p *port) statementProblem(err error) error {
 		return api.ProblemOf(http.StatusBadRequest, "invalid", said["error"], said["remedy"])
 	case errors.Is(err, statement.ErrPeriod):
 		return api.ProblemOf(http.StatusNotFound, "not-found", said["error"], said["remedy"])
-	case errors.Is(err, statement.ErrUpgrade):
-		return unavailable(err, phrase.New("remedy.finish-upgrade"))
+	case errors.Is(err, statement.ErrNotBegun):
+		return unavailable(err, phrase.New("remedy.repeat"))
 	case errors.Is(err, cluster.ErrWorker):
 		return p.noJournal("subject.statement")
 	case errors.Is(err, statement.ErrStreams), errors.Is(err, cluster.ErrUnavailable), errors.Is(err, cluster.ErrClosed):

@@ -64,20 +64,10 @@ type Links interface {
 	LinkMAC(id journal.PaymentID) string
 }
 
-// Keys lists the public keys of webhook signatures as "whpk_…", the key in use first. *webhook.Key implements it.
-type Keys interface {
-	PublicKeys() []string
-}
-
-// PartnerKeys is Keys for a bank that signs each partner's webhooks with keys of their own.
+// PartnerKeys lists the public keys of a partner's webhook signatures as "whpk_…", the key in use first.
 type PartnerKeys interface {
 	PartnerPublicKeys(partner journal.PartnerID) []string
 }
-
-// bankWide is the PartnerKeys of a Config that has only Keys.
-type bankWide struct{ Keys }
-
-func (b bankWide) PartnerPublicKeys(journal.PartnerID) []string { return b.PublicKeys() }
 
 // Limits bounds the API's use of resources. A zero field means its default.
 type Limits struct {
@@ -121,14 +111,12 @@ func setDefault[T int | uint32 | time.Duration](field *T, value T) {
 	}
 }
 
-// Config configures an API. Bank, Links, Keys or PartnerKeys, Logger, Registerer and PublicURL are required.
+// Config configures an API. Bank, Links, PartnerKeys, Logger, Registerer and PublicURL are required.
 type Config struct {
-	Bank       Bank
-	Links      Links
-	Keys       Keys
-	Logger     *slog.Logger
-	Registerer prometheus.Registerer
-	// PartnerKeys takes the place of Keys.
+	Bank        Bank
+	Links       Links
+	Logger      *slog.Logger
+	Registerer  prometheus.Registerer
 	PartnerKeys PartnerKeys
 	// Mandates serves mandates, debits and refunds; nil means that their paths do not exist.
 	Mandates Mandates
@@ -205,11 +193,8 @@ type API struct {
 
 // New returns an API and registers its metrics.
 func New(cfg Config) (*API, error) {
-	if cfg.PartnerKeys == nil && cfg.Keys != nil {
-		cfg.PartnerKeys = bankWide{cfg.Keys}
-	}
 	if cfg.Bank == nil || cfg.Links == nil || cfg.PartnerKeys == nil || cfg.Logger == nil || cfg.Registerer == nil {
-		return nil, errors.New("partner: Config needs Bank, Links, Keys or PartnerKeys, Logger and Registerer")
+		return nil, errors.New("partner: Config needs Bank, Links, PartnerKeys, Logger and Registerer")
 	}
 	publicURL := strings.TrimSuffix(cfg.PublicURL, "/")
 	if !strings.HasPrefix(publicURL, "https://") && !strings.HasPrefix(publicURL, "http://") {
@@ -330,9 +315,6 @@ func (a *API) routes() fasthttp.RequestHandler {
 	}))
 	return r.Handler
 }
-
-// Handler returns the handler of all requests.
-func (a *API) Handler() fasthttp.RequestHandler { return a.handler }
 
 // Server returns a server for the connections of a Listener.
 func (a *API) Server(limits edge.Limits) *fasthttp.Server {

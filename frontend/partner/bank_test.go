@@ -208,7 +208,7 @@ func (links) LinkMAC(journal.PaymentID) string { return "AbCdEfGh1234" }
 
 type keys struct{}
 
-func (keys) PublicKeys() []string {
+func (keys) PartnerPublicKeys(journal.PartnerID) []string {
 	return []string{"whpk_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="}
 }
 
@@ -239,7 +239,7 @@ func newFixture(t testing.TB, b *fakeBank, change func(*Config), limits edge.Lim
 	t.Helper()
 	h := &fixture{t: t, bank: b, logs: &syncBuffer{}, gather: prometheus.NewRegistry()}
 	cfg := Config{
-		Bank: b, Finder: b, Links: links{}, Keys: keys{}, Logger: slog.New(slog.NewJSONHandler(h.logs, nil)), Registerer: h.gather,
+		Bank: b, Finder: b, Links: links{}, PartnerKeys: keys{}, Logger: slog.New(slog.NewJSONHandler(h.logs, nil)), Registerer: h.gather,
 		PublicURL: "https://pay.bank.example/", Mandates: b, Campaigns: b, Reports: new(reporttest.Bank).Source(), Location: bankZone,
 		Statements: statementtest.New(t),
 	}

@@ -29,7 +29,7 @@ func BenchmarkReadOrder(b *testing.B) {
 func handle(b *testing.B, h *fixture, method, path, body string, want int, header func(*fasthttp.RequestHeader)) {
 	who := &caller{fingerprint: fingerprintOf("shop")}
 	h.api.fingerprint = func(*fasthttp.RequestCtx) (*caller, error) { return who, nil }
-	handler := h.api.Handler()
+	handler := h.api.handler
 	ctx := &fasthttp.RequestCtx{}
 	ctx.Init(&fasthttp.Request{}, nil, nil)
 	b.ReportAllocs()
@@ -74,10 +74,11 @@ func BenchmarkStatusOverLoopback(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	ln, err := ListenTLS("127.0.0.1:0", config, edge.Limits{}, h.api.logger)
+	plain, err := edge.Listen("127.0.0.1:0", edge.Limits{}, h.api.logger)
 	if err != nil {
 		b.Fatal(err)
 	}
+	ln := NewListener(plain, config)
 	served := make(chan error, 1)
 	go func() { served <- h.api.Server(edge.Limits{ConnectionAge: time.Hour}).Serve(ln) }()
 	defer func() {

@@ -40,11 +40,10 @@ const (
 
 // The problems of campaigns.
 var (
-	problemNoCampaign      = problemUnknown.withDetail("this partner has no such campaign; one that has ended is kept for a limited time")
-	problemCampaignKey     = problemKeyReused.withDetail("this idempotency key was used for another notice; use a new key for a new campaign")
-	problemCampaignEnded   = problemState.withDetail("the campaign has ended, so it cannot be cancelled")
-	problemCampaignUpgrade = problemUpgrading.withDetail("the bank is being upgraded, and takes no campaigns until all its nodes are new; nothing was done for this call")
-	problemCampaignsOpen   = problemState.withDetail(fmt.Sprintf(
+	problemNoCampaign    = problemUnknown.withDetail("this partner has no such campaign; one that has ended is kept for a limited time")
+	problemCampaignKey   = problemKeyReused.withDetail("this idempotency key was used for another notice; use a new key for a new campaign")
+	problemCampaignEnded = problemState.withDetail("the campaign has ended, so it cannot be cancelled")
+	problemCampaignsOpen = problemState.withDetail(fmt.Sprintf(
 		"a partner may have %d campaigns that have not ended, and all partners together %d; cancel one, or wait until one ends", journal.CampaignsOfPartner, journal.CampaignsMax))
 )
 
@@ -127,7 +126,7 @@ func (a *API) submitCampaign(ctx *fasthttp.RequestCtx, cmd *journal.Command) (jo
 	case err != nil:
 		a.capacity(ctx, capacityWait)
 	case res.Verdict == journal.NotUpgraded:
-		a.refuseBusy(ctx, problemCampaignUpgrade, operatorWait)
+		a.refuseBusy(ctx, problemUpgrading, operatorWait)
 	default:
 		return res.Verdict, true
 	}
@@ -149,8 +148,6 @@ func (a *API) findCampaigns(ctx *fasthttp.RequestCtx, q journal.CampaignQuery, u
 	case errors.Is(err, cluster.ErrStale) && len(all) > 0:
 		ctx.Response.Header.Set(headerWarning, warningStale)
 		return all, true
-	case errors.Is(err, cluster.ErrNoCampaigns):
-		a.refuseBusy(ctx, problemCampaignUpgrade, operatorWait)
 	default:
 		a.refuseWith(ctx, unread)
 	}

@@ -66,44 +66,24 @@ func TestCanonicalJSONKeepsItsForm(t *testing.T) {
 	}
 }
 
-// upgradeStep says which nodes still run 0.4.0.
-type upgradeStep struct{ oldWorker, oldCoordinator bool }
-
-func (s upgradeStep) apply(b *fakeBank) {
-	b.intercept(func(cmd *journal.Command, _ func() (journal.Result, error)) (journal.Result, error) {
-		if create := cmp.Or(cmd.GetCreatePayment(), cmd.GetCreateMandate().GetRequest()); s.oldWorker && create != nil {
-			create.CanonicalHash = nil
-		} else if s.oldWorker {
-			cmd.GetNoticeCampaign().CanonicalHash = nil
-		}
-		batch := &journal.Batch{Version: journal.VersionOf(cmd), Term: 1, StampMs: int64(b.Now()), Commands: []*journal.Command{cmd}}
-		if s.oldCoordinator {
-			batch.Version = min(batch.Version, journal.VersionUptime)
-		}
-		results, _, err := b.machine.Apply(1, batch, nil, nil)
-		return results[0], err
-	})
-}
-
-func TestTheSameBytesGetTheFirstAnswerAtEveryStepOfAnUpgrade(t *testing.T) {
-	steps := []upgradeStep{{true, true}, {false, true}, {true, false}, {false, false}}
+// Payments that 0.4.0 has stored have only the hash of the exact bytes.
+func TestTheSameBytesGetTheFirstAnswerWithoutACanonicalHash(t *testing.T) {
 	for path, body := range creates {
-		for _, began := range steps {
-			h := newPatientFixture(t)
-			began.apply(h.bank)
-			first := h.call("POST", path, body)
-			if began.oldCoordinator && h.bank.machine.Needs() > journal.VersionUptime {
-				t.Errorf("%s: the old coordinator cannot read the journal", path)
+		h := newPatientFixture(t)
+		stored := false
+		h.bank.intercept(func(cmd *journal.Command, submit func() (journal.Result, error)) (journal.Result, error) {
+			switch create := cmp.Or(cmd.GetCreatePayment(), cmd.GetCreateMandate().GetRequest()); {
+			case stored:
+			case create != nil:
+				create.CanonicalHash = nil
+			default:
+				cmd.GetNoticeCampaign().CanonicalHash = nil
 			}
-			for _, step := range steps {
-				step.apply(h.bank)
-				expect(t, h.post(path, body), 201, "") // others go on creating
-				h.expectReplay(path, body, first)
-				expect(t, h.call("POST", path, strings.Replace(body, "Shop", "Shoe", 1)), 422, "IDEMPOTENCY_CONFLICT")
-			}
-			if began == (upgradeStep{}) {
-				h.expectReplay(path, sorted(t, body), first)
-			}
-		}
+			return submit()
+		})
+		first := h.call("POST", path, body)
+		stored = true
+		h.expectReplay(path, body, first)
+		expect(t, h.call("POST", path, strings.Replace(body, "Shop", "Shoe", 1)), 422, "IDEMPOTENCY_CONFLICT")
 	}
 }

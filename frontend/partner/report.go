@@ -21,7 +21,6 @@ const ReportsPerSecond = 5
 var (
 	problemPeriod        = &problemKind{400, typeBlank, "Bad Request", "PERIOD_INVALID", "there is no report for this month", ""}
 	problemNotAcceptable = &problemKind{406, typeBlank, "Not Acceptable", "REQUESTED_FORMATS_INVALID", "Accept: ask for application/json, text/csv or text/html", ""}
-	problemNotCounting   = unavailable(CodeUpgrading, "the bank is being upgraded, and has no reports until all its nodes are new")
 	problemNoStatistics  = unavailable(CodeCapacity, "the bank cannot read its statistics now")
 )
 
@@ -44,8 +43,6 @@ func (a *API) report(ctx *fasthttp.RequestCtx, p *partner) {
 	case errors.Is(err, report.ErrPeriod):
 		a.problemDetail(ctx, problemPeriod, err.Error())
 		return
-	case errors.Is(err, report.ErrNotCounting):
-		a.refuseBusy(ctx, problemNotCounting, operatorWait)
 		return
 	case err != nil:
 		a.refuseBusy(ctx, problemNoStatistics, capacityWait)

@@ -72,7 +72,7 @@ func TestReport_ProblemsSayWhatToDo(t *testing.T) {
 	f(reporttest.Bank{}, "2026-13", 400, `not a month: \"2026-13\"; write it like 2026-11`)
 	f(reporttest.Bank{}, "2027-01", 400, "2027-01 has not begun; ask for 2026-12 or earlier")
 	f(reporttest.Bank{}, "2026-09", 400, "ask for 2026-10 or later")
-	f(reporttest.Bank{Upgrades: true}, "2026-11", 503, `"reason":"upgrading"`)
+	f(reporttest.Bank{Upgrades: true}, "2026-11", 503, `"reason":"capacity"`)
 	f(reporttest.Bank{Err: cluster.ErrUnavailable}, "2026-11", 503, `"reason":"capacity"`)
 }
 

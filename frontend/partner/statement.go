@@ -28,7 +28,6 @@ const (
 var (
 	problemStatementFormat = problemNotAcceptable.withDetail("Accept: ask for application/json, text/csv or application/xml (camt.053)")
 	problemStreams         = problemQuota.withDetail(statement.ErrStreams.Error())
-	problemNoStatements    = unavailable(CodeUpgrading, "the bank is being upgraded, and has no statements until all its nodes are new")
 	problemNoJournal       = unavailable(CodeCapacity, "the bank cannot read its statements now")
 )
 
@@ -52,8 +51,6 @@ func (a *API) statement(ctx *fasthttp.RequestCtx, p *partner) {
 	case errors.Is(err, statement.ErrStreams):
 		policy := `"statement-streams";q=` + strconv.Itoa(statement.StreamsMax) + `;qu="concurrent-requests"`
 		a.refuse(ctx, problemStreams, policy, "statement-streams", capacityWait)
-	case errors.Is(err, statement.ErrUpgrade):
-		a.refuseBusy(ctx, problemNoStatements, operatorWait)
 	case err != nil:
 		a.refuseBusy(ctx, problemNoJournal, capacityWait)
 	default:
@@ -67,7 +64,7 @@ func (a *API) statement(ctx *fasthttp.RequestCtx, p *partner) {
 }
 
 // chooseStatementFormat returns the format that the query names, or else the one that Accept prefers. An unknown name gets a
-// warning instead of a refusal, because releases up to 0.5.0 have answered such requests.
+// warning instead of a refusal, as openapi.yaml promises.
 func chooseStatementFormat(ctx *fasthttp.RequestCtx) (statement.Format, bool) {
 	name := string(ctx.QueryArgs().Peek("format"))
 	if format, ok := parseStatementFormat(name); ok {

@@ -5,8 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
-	"log/slog"
 	"net"
 
 	"github.com/valyala/fasthttp"
@@ -39,16 +37,7 @@ type Listener struct {
 	config *tls.Config
 }
 
-// ListenTLS opens the partner listener. The config is made by ServerTLS.
-func ListenTLS(addr string, config *tls.Config, limits edge.Limits, logger *slog.Logger) (*Listener, error) {
-	ln, err := edge.Listen(addr, limits, logger)
-	if err != nil {
-		return nil, fmt.Errorf("partner: %w", err)
-	}
-	return NewListener(ln, config), nil
-}
-
-// NewListener is ListenTLS for a listener that is open.
+// NewListener makes an open listener that of the partners. The config is made by ServerTLS.
 func NewListener(ln *edge.Listener, config *tls.Config) *Listener {
 	return &Listener{Listener: ln, config: config}
 }

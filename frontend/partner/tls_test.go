@@ -78,7 +78,7 @@ func TestOnlyARegisteredCertificateOpensThePartnerPaths(t *testing.T) {
 	b.put(t, 1, sha256.Sum256(shop.Certificate[0]), 0)
 	now := time.Now()
 	api, err := New(Config{
-		Bank: b, Links: links{}, Keys: keys{}, Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry(),
+		Bank: b, Links: links{}, PartnerKeys: keys{}, Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry(),
 		PublicURL: "https://pay.bank.example", Clock: func() time.Time { return now },
 	})
 	if err != nil {
@@ -89,10 +89,11 @@ func TestOnlyARegisteredCertificateOpensThePartnerPaths(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ln, err := ListenTLS("127.0.0.1:0", config, edge.Limits{}, slog.New(slog.DiscardHandler))
+	plain, err := edge.Listen("127.0.0.1:0", edge.Limits{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
+	ln := NewListener(plain, config)
 	server := api.Server(edge.Limits{})
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(ln) }()

@@ -8,7 +8,7 @@ func statusBy(v verdict.Verdict, express bool) string {
 	for _, f := range v.Findings() {
 		switch f.Cause {
 		case verdict.OwnDelay, verdict.CoreErrors, verdict.CoreSilent, verdict.CoreUnreachable, verdict.BankFull, verdict.CoreSlow, verdict.ProxyUntrusted,
-			verdict.ProxyMissing, verdict.Refusals, verdict.CoreStopped, verdict.InDoubt, verdict.CoreDeclines, verdict.Held, verdict.RiskFailing, verdict.Unexplained,
+			verdict.ProxyMissing, verdict.CoreStopped, verdict.InDoubt, verdict.CoreDeclines, verdict.Held, verdict.RiskFailing, verdict.Unexplained,
 			verdict.SecretRefused:
 			if f.Level == verdict.Failing {
 				return "UNAVAILABLE"

@@ -11,6 +11,5 @@ var (
 	_ Bank                  = (*cluster.Node)(nil)
 	_ Mandates              = (*cluster.Node)(nil)
 	_ Links                 = (*session.KeyRing)(nil)
-	_ Keys                  = (*webhook.Key)(nil)
 	_ webhook.MandateOutbox = (*cluster.Node)(nil)
 )

@@ -231,7 +231,7 @@ func TestMonths_ThatHaveNoReport(t *testing.T) {
 		t.Errorf("%v, %v", index, err)
 	}
 	b.m = journal.New(journal.NewMemoryStore(), journal.DefaultLimits())
-	f("2026-11", 0, ErrNotCounting, "upgraded")
+	f("2026-11", 0, ErrNotCounting, "leader")
 }
 
 func TestLatency_StatesPercentilesAsBounds(t *testing.T) {

@@ -53,11 +53,8 @@ type Asset struct {
 // versionSize is how many bytes of the hash of its content the address of a static file contains.
 const versionSize = 6
 
-// New reads the embedded files. An error means that the binary was built from broken files.
-func New() (*Site, error) { return NewBranded(Brand{}) }
-
-// NewBranded is New for a bank with its own logo, colour and hotline.
-func NewBranded(brand Brand) (*Site, error) {
+// New reads the embedded files, and gives them the bank's logo, colour and hotline.
+func New(brand Brand) (*Site, error) {
 	s := &Site{
 		editions: make(map[Locale]*edition),
 		assets:   make(map[string]Asset),

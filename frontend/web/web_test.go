@@ -156,7 +156,7 @@ func render(t *testing.T, site *Site, view View) string {
 }
 
 func TestPagesRenderAndEscape(t *testing.T) {
-	site, err := New()
+	site, err := New(Brand{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,7 +179,7 @@ func TestPagesRenderAndEscape(t *testing.T) {
 // A partner may have signed the address to which customers return, and the browser needs the options for passkeys
 // unchanged.
 func TestAddressesAndOptionsComeByteForByte(t *testing.T) {
-	site, err := New()
+	site, err := New(Brand{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,7 +202,7 @@ func TestAddressesAndOptionsComeByteForByte(t *testing.T) {
 }
 
 func TestMatchChoosesTheLanguageAskedFor(t *testing.T) {
-	site, err := New()
+	site, err := New(Brand{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -225,7 +225,7 @@ func TestMatchChoosesTheLanguageAskedFor(t *testing.T) {
 }
 
 func BenchmarkConfirmPage(b *testing.B) {
-	site, err := New()
+	site, err := New(Brand{})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -245,7 +245,7 @@ func BenchmarkConfirmPage(b *testing.B) {
 }
 
 func TestKnownIsALanguageThatThePagesExistIn(t *testing.T) {
-	site, err := New()
+	site, err := New(Brand{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -262,7 +262,7 @@ func TestKnownIsALanguageThatThePagesExistIn(t *testing.T) {
 }
 
 func TestFixedSentencesAreEscapedOnce(t *testing.T) {
-	site, err := New()
+	site, err := New(Brand{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,8 +13,7 @@ import (
 // approvalEvery is the time between two attempts to put --scale-approval into the journal.
 const approvalEvery = 200 * time.Millisecond
 
-// commitApprovalFlag puts the rule of --scale-approval into the journal, unless that has one. It waits for a leader, and for
-// the end of an upgrade.
+// commitApprovalFlag puts the rule of --scale-approval into the journal, unless that has one. It waits for a leader.
 func (a *Agent) commitApprovalFlag(ctx context.Context) {
 	for range ticks.Every(ctx, approvalEvery) {
 		if a.node.Operators().Rule != journal.ApprovalUnset {

@@ -115,13 +115,3 @@ func (a *Agent) reportFailures() func(*command.Attempt) {
 		}
 	}
 }
-
-// feedNotifies reports whether the journal's events carry the security notices. Until the upgrade from 0.3.0 is complete they
-// do not, and the node that has made a change tells the customer. In doubt it does so too: two messages are better than none.
-func (a *Agent) feedNotifies() bool {
-	var version uint32
-	if a.node.View(func(m *journal.Machine) { version = m.Needs() }) != nil {
-		version = a.member.LeaderReport().Journal
-	}
-	return version >= journal.VersionDecisions
-}

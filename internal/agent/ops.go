@@ -54,7 +54,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Credentials: keys.NewCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, hashes, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
 		Tokens: a.files.Tokens, ClientCertificates: c.OperatorCert != "", Why: a.why, Waits: a.waits,
 		Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Location: time.Local, Logger: a.logger, Drill: c.Drill,
-		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.messages.NotifyOfCredentials(a.feedNotifies),
+		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", HasMessageGateway: c.MessageGateway != "",
 		Checks: a.checks(), Checked: func() { a.arrivals.checks.Add(1) }, Started: func() bool { return a.pages.Load() != nil },
 		Extra: c.Lab.Operator, Backup: a.backup, SafeguardsOff: c.SafeguardsOff(), HasIdentityProvider: c.HasProvider(),
 		AdvicePhrases:       func() []*phrase.Phrase { return health.Phrases(a.conditions(), health.Node) },

@@ -60,7 +60,7 @@ func (o *outliers) check() error {
 	return onlyHere(phrase.New("check.starved"), phrase.New("check.do.processors"))
 }
 
-// updateOutliers makes the leader's decision, or follows it, and returns it. A leader of version 0.5.0 or earlier passes nobody over.
+// updateOutliers makes the leader's decision, or follows it, and returns it.
 func (a *Agent) updateOutliers() (passedOver map[journal.NodeID]outlier.Cause) {
 	o := &a.outliers
 	leading := a.node.Leading()

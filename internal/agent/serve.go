@@ -38,7 +38,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	pages, err := customer.New(customer.Config{
 		Bank: a.node, Sessions: a.sessions, BankName: c.BankName, Brand: a.brand, PublicURL: c.CustomerURL, Registerer: a.registry, Logger: a.logger, Location: time.Local, Line: c.HasLine(),
 		Messages: messages, TOTPMax: totpMax, Hidden: c.HidesCustomers(), Maintenance: a.maintenanceEnds, ConfirmWait: c.ConfirmWait,
-		Risk: a.risk.Load(), FeedNotifies: a.feedNotifies, PrefixCookies: c.PrefixCookies, Provider: a.identity.Load(), PasswordURL: c.OIDCPasswordURL,
+		Risk: a.risk.Load(), PrefixCookies: c.PrefixCookies, Provider: a.identity.Load(), PasswordURL: c.OIDCPasswordURL,
 		ConfirmFreeze: c.ConfirmFreeze,
 	})
 	if err != nil {
@@ -149,13 +149,13 @@ func (a *Agent) awaitQueue(pages *customer.Pages, limit time.Duration) {
 
 // openPartner creates the partner API and the sender of webhooks.
 func (a *Agent) openPartner() (err error) {
-	a.signer = keys.NewSigner(a.node)
+	a.signer = new(keys.Signer)
 	if err := a.signer.Refresh(a.node.Keys(), a.key); err != nil {
 		return err
 	}
 	currencies, _ := a.config.CurrencyCodes() // checked at the start
 	config := webhook.Config{
-		Outbox: a.node, PartnerSigner: a.signer, Transport: webhook.NewProxyTransport(nil, a.files.Proxy), Logger: a.logger, Registerer: a.registry,
+		Outbox: a.node, PartnerSigner: a.signer, Transport: webhook.NewTransport(nil, a.files.Proxy), Logger: a.logger, Registerer: a.registry,
 		History: &a.hookHistory, Secrets: a.key, Load: nodeLoad{a.node},
 	}
 	if lab := &a.config.Lab; !lab.OwnsProcess() {

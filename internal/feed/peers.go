@@ -3,7 +3,6 @@ package feed
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"net"
 	"slices"
@@ -24,7 +23,7 @@ const (
 type Peers interface {
 	// OtherCoordinators returns the members that have a journal, except this node.
 	OtherCoordinators() []journal.NodeID
-	// DialEvents connects to a coordinator's Serve. The error is errors.ErrUnsupported if its version has no feed.
+	// DialEvents connects to a coordinator's Serve.
 	DialEvents(ctx context.Context, node journal.NodeID) (net.Conn, error)
 }
 
@@ -64,7 +63,6 @@ func (f *Feed) readOthers(ctx context.Context, after, next Cursor) (chunk, error
 	}
 	for range nodes {
 		switch a := <-answers; {
-		case errors.Is(a.err, errors.ErrUnsupported):
 		case a.err != nil, a.Next.Compare(after) <= 0:
 			gap.Silent = append(gap.Silent, a.node)
 		case !a.Missing:

@@ -74,7 +74,7 @@ type Dev struct {
 	CoreAcquirer string        `help:"Acquirer ID that the core knows the bank by. Default: that of 'netbank serve'."`
 	CoreTerminal string        `help:"Terminal ID that the core knows the bank by. Default: that of 'netbank serve'."`
 	CoreAcceptor string        `help:"Card acceptor ID that the core knows the bank by. Default: that of 'netbank serve'."`
-	CoreLimit    time.Duration `name:"core-timeout" aliases:"core-limit" help:"How long the core may take for a payment before netbank asks for its outcome. Default: that of 'netbank serve'. Alias: --core-limit."`
+	CoreLimit    time.Duration `name:"core-timeout" help:"How long the core may take for a payment before netbank asks for its outcome. Default: that of 'netbank serve'."`
 	CoreConns    int           `help:"Number of connections from each node to the core. Default: that of 'netbank serve'."`
 
 	Nodes       int    `help:"Number of coordinators: 1, 3 or 5, each a process of its own behind a balancer. Three survive the failure of one; a single one is restarted when it ends." default:"1"`

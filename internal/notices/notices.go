@@ -21,6 +21,8 @@ import (
 const (
 	// WaitingMax is how many notices of one queue the leader has in memory. Further ones wait in the feed.
 	WaitingMax = 4096
+	// RushPerSecond is the pace of the notices of debits while payments need the leader's processors.
+	RushPerSecond = 200
 	// CommitEvery is the time between two commits of a queue's cursor while notices are sent.
 	CommitEvery = time.Second
 	// IdleCommitEvery is that time while there are none, so that the cursor does not grow too old for the feed.
@@ -71,7 +73,7 @@ type Config struct {
 	Feed     Feed
 	Notifier Notifier
 	Gateway  Gateway
-	// Rush reports whether payments need the leader's processors. Notices of debits then keep to customer.NoticesPerSecond.
+	// Rush reports whether payments need the leader's processors. Notices of debits then keep to RushPerSecond.
 	Rush   func() bool
 	Logger *slog.Logger
 }
@@ -155,8 +157,7 @@ func (s *Sender) Gaps() (n uint64, last journal.Millis) {
 }
 
 func (q *queue) run(ctx context.Context) {
-	// Without a recorded cursor, a leader begins where it last saw itself follow. The leader before it has sent the rest, also
-	// one of an earlier version, which sends from memory and records nothing.
+	// Without a recorded cursor, a leader begins where it last saw itself follow. The leader before it has sent the rest.
 	for present := q.Feed.End(); ctx.Err() == nil; sleep(ctx, pollEvery) {
 		end := q.Feed.End()
 		if q.Bank.Leading() {
@@ -232,7 +233,7 @@ func (t *term) dropDone() bool {
 func (t *term) fill(ctx context.Context) {
 	room := WaitingMax - len(t.waiting)
 	if t.yields && t.Rush() {
-		room = min(room, int(customer.NoticesPerSecond*pollEvery/time.Second))
+		room = min(room, int(RushPerSecond*pollEvery/time.Second))
 	}
 	for began := time.Now(); room > 0; t.page.Events = t.page.Events[1:] {
 		if len(t.page.Events) == 0 && (time.Since(began) > pollEvery || !t.read(ctx)) {
@@ -278,7 +279,7 @@ func (t *term) read(ctx context.Context) bool {
 	return false
 }
 
-// commit records the cursor before the oldest notice that has not ended. That fails until all coordinators are upgraded.
+// commit records the cursor before the oldest notice that has not ended.
 func (t *term) commit() bool {
 	cursor := t.page.Next
 	switch {

@@ -19,7 +19,7 @@ import (
 // world is a node, its feed and the gateway. Each entry has one event, and a message's id is the cursor of its event.
 type world struct {
 	t                      *testing.T
-	follows, old, rush     atomic.Bool // old: some coordinator is not upgraded
+	follows, rush          atomic.Bool
 	answer                 atomic.Pointer[func(id string) message.Answer]
 	waiting, failed, taken atomic.Int64
 
@@ -94,9 +94,6 @@ func (w *world) NoticesSent(queue uint32) (feed.Cursor, bool) {
 }
 
 func (w *world) Submit(cmd *journal.Command, _ time.Time) (_ journal.Result, err error) {
-	if w.old.Load() {
-		return journal.Result{Verdict: journal.NotUpgraded}, nil
-	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.cursors[cmd.GetNoticesSent().Queue], err = journal.ParseCursor(cmd.GetNoticesSent().Cursor)
@@ -209,26 +206,23 @@ func TestSender_InARushDebitsYieldAndHideNoConsent(t *testing.T) {
 		w.start()
 		w.commit(5000, debit)
 		w.commit(1, consent)
-		w.after(time.Second, customer.NoticesPerSecond+1)
+		w.after(time.Second, RushPerSecond+1)
 		w.rush.Store(false)
 		w.after(time.Second, 5001)
 	})
 }
 
-func TestSender_DuringAnUpgradeSendsWhatHappensWhileItLeads(t *testing.T) {
+func TestSender_WithoutACursorSendsWhatHappensWhileItLeads(t *testing.T) {
 	test(t, func(w *world) {
-		w.old.Store(true)
 		w.follows.Store(true)
 		w.start()
-		w.commit(7, debit) // the old leader's
+		w.commit(7, debit) // the last leader's
 		w.after(time.Second, 0)
 		w.follows.Store(false)
 		w.commit(3, debit)
 		w.after(5*time.Second, 3)
-		w.old.Store(false)
-		w.after(2*time.Second, 3)
 		if cursor, _ := w.NoticesSent(1); cursor.Index != 10 {
-			w.t.Errorf("after the upgrade, the cursor is %v", cursor)
+			w.t.Errorf("the cursor is %v", cursor)
 		}
 	})
 }

@@ -24,8 +24,8 @@ const (
 type Node struct {
 	ID      journal.NodeID
 	Ready   bool
-	Idle    bool             // a standby worker that is not needed now
-	Reports map[Cause]Report // none from a node of version 0.5.0 or earlier
+	Idle    bool // a standby worker that is not needed now
+	Reports map[Cause]Report
 }
 
 // Decision is the result of Decide. The zero value passes nobody over.

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// noAssemblyVariable passes Settings.NoAssembly to a hashing process. An older program would refuse a flag.
+// noAssemblyVariable passes Settings.NoAssembly to a hashing process.
 const noAssemblyVariable = "NETBANK_DERIVE_NO_ASSEMBLY"
 
 // Settings hold for a whole process, since all its keys share the machine.

@@ -35,11 +35,11 @@ const HeaderStatus = "Netbank-Statement-Status"
 
 // The reasons why there is no statement. Errors that wrap the first three have the arguments "error" and "remedy".
 var (
-	ErrDate    = phrase.Error("error.statement-date")
-	ErrPeriod  = phrase.Error("error.statement-period")
-	ErrAccount = phrase.Error("error.statement-account")
-	ErrUpgrade = phrase.Error("error.statement-upgrade")
-	ErrStreams = phrase.Error("error.statement-streams", "n", StreamsMax)
+	ErrDate     = phrase.Error("error.statement-date")
+	ErrPeriod   = phrase.Error("error.statement-period")
+	ErrAccount  = phrase.Error("error.statement-account")
+	ErrNotBegun = phrase.Error("error.statement-not-begun")
+	ErrStreams  = phrase.Error("error.statement-streams", "n", StreamsMax)
 
 	errTotals = errors.New("statement: the lines do not add up to the journal's totals")
 )
@@ -101,7 +101,7 @@ func (src *Source) Open(partner journal.PartnerID, date string, f Format, curren
 	case err != nil:
 		return nil, err
 	case h.Since == 0:
-		return nil, ErrUpgrade
+		return nil, ErrNotBegun
 	case day < h.First:
 		return nil, withRemedy("problem.statement-gone", "error", ErrPeriod, "date", date, "first", h.First.String())
 	case day > last:

@@ -283,5 +283,5 @@ func TestOpen_SaysWhyThereIsNoStatement(t *testing.T) {
 	}
 	f(first, ErrStreams, "")
 	b.Machine = journal.New(journal.NewMemoryStore(), journal.DefaultLimits())
-	f(first, ErrUpgrade, "upgraded")
+	f(first, ErrNotBegun, "leader")
 }

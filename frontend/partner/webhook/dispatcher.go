@@ -66,14 +66,12 @@ const (
 	commitWithin  = 10 * time.Second      // how long one OutboxDone may take before it is repeated
 )
 
-// Config configures a dispatcher. All fields are required, but only one of Signer and PartnerSigner, and not History, Secrets or Load.
+// Config configures a dispatcher. All fields are required except History, Secrets and Load.
 type Config struct {
-	Outbox     Outbox
-	Signer     Signer
-	Transport  http.RoundTripper // made by NewTransport, except in tests
-	Logger     *slog.Logger
-	Registerer prometheus.Registerer
-	// PartnerSigner takes the place of Signer.
+	Outbox        Outbox
+	Transport     http.RoundTripper // made by NewTransport, except in tests
+	Logger        *slog.Logger
+	Registerer    prometheus.Registerer
 	PartnerSigner PartnerSigner
 	// History receives the attempts.
 	History *History
@@ -105,11 +103,8 @@ type Dispatcher struct {
 
 // New returns a dispatcher and registers its metrics.
 func New(cfg Config) (*Dispatcher, error) {
-	if cfg.PartnerSigner == nil && cfg.Signer != nil {
-		cfg.PartnerSigner = bankWide{cfg.Signer}
-	}
 	if cfg.Outbox == nil || cfg.PartnerSigner == nil || cfg.Transport == nil || cfg.Logger == nil || cfg.Registerer == nil {
-		return nil, errors.New("webhook: Config needs Outbox, Signer or PartnerSigner, Transport, Logger and Registerer")
+		return nil, errors.New("webhook: Config needs Outbox, PartnerSigner, Transport, Logger and Registerer")
 	}
 	m, err := newMetrics(cfg.Registerer)
 	if err != nil {

@@ -26,7 +26,7 @@ func TestHistory_ListsAttemptsAndAResentWebhookIsTheSameMessage(t *testing.T) {
 		var code atomic.Int64
 		sent := make(chan string, 10)
 		d, err := New(Config{
-			Outbox: o, Signer: newKey(t), Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry(), History: history,
+			Outbox: o, PartnerSigner: oneKey{newKey(t)}, Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry(), History: history,
 			Transport: roundTrip(func(r *http.Request) (*http.Response, error) {
 				time.Sleep(30 * time.Millisecond)
 				if code.Load() == 0 {

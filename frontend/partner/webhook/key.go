@@ -9,12 +9,6 @@ import (
 	"fmt"
 )
 
-// Signer signs messages, whichever partner they are for.
-type Signer interface {
-	// AppendSignature appends the value of the webhook-signature header for the signed content.
-	AppendSignature(dst, content []byte) []byte
-}
-
 // RootsMax is how many generations of the root key sign at the same time: the newest and the one before it.
 const RootsMax = 2
 
@@ -63,7 +57,7 @@ func (k *Key) PublicKeys() []string {
 	return keys
 }
 
-// AppendSignature implements Signer. For each key it appends "v1a," and the signature in base64, separated by spaces.
+// AppendSignature appends the value of the webhook-signature header: for each key "v1a," and the signature in base64, separated by spaces.
 func (k *Key) AppendSignature(dst, content []byte) []byte {
 	for i, private := range k.private {
 		if i > 0 {

@@ -1,7 +1,6 @@
 package webhook
 
 import (
-	"crypto/ed25519"
 	"slices"
 	"strconv"
 	"sync"
@@ -13,13 +12,6 @@ import (
 type PartnerSigner interface {
 	// AppendPartnerSignature appends the value of the webhook-signature header for the signed content.
 	AppendPartnerSignature(dst []byte, partner journal.PartnerID, content []byte) []byte
-}
-
-// bankWide is the PartnerSigner of a Config that has only a Signer.
-type bankWide struct{ Signer }
-
-func (b bankWide) AppendPartnerSignature(dst []byte, _ journal.PartnerID, content []byte) []byte {
-	return b.AppendSignature(dst, content)
 }
 
 // Generation is one generation of the root key.
@@ -76,14 +68,4 @@ func (r *KeyRing) For(partner journal.PartnerID) *Key {
 	}
 	r.partners[partner] = key
 	return key
-}
-
-// WithBankWide returns keys for a partner who may have got the public ones from a version that knows only bank-wide keys:
-// its own and the bank-wide one of a generation, where 0 is the newest. The partner API promises at most two signatures.
-func (r *KeyRing) WithBankWide(partner journal.PartnerID, generation int) *Key {
-	own := r.For(partner)
-	if !r.generations[generation].PerPartner {
-		return own
-	}
-	return &Key{private: []ed25519.PrivateKey{own.private[generation], r.bankWide.private[generation]}}
 }

@@ -64,7 +64,7 @@ func TestWebhook_VerifiesOnlyAtItsOwnPartner(t *testing.T) {
 	}))
 	defer server.Close()
 	o, ring := newOutbox(t, server.URL+"/one", server.URL+"/two"), newRing(t, true)
-	d, err := New(Config{Outbox: o, PartnerSigner: ringSigner{ring}, Transport: NewTransport(nil), Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
+	d, err := New(Config{Outbox: o, PartnerSigner: ringSigner{ring}, Transport: NewTransport(nil, nil), Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	if err != nil {
 		t.Fatal(err)
 	}

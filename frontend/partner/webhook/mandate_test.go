@@ -54,7 +54,7 @@ func TestMandateIsToldOfWithoutItsRequestForConsent_AndAReceiptIsGivenUp(t *test
 			}
 		}
 		s := &fakeEndpoint{answer: func(*http.Request) *http.Response { return status(204) }}
-		d, err := New(Config{Outbox: aged{o}, Signer: newKey(t), Transport: s, Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
+		d, err := New(Config{Outbox: aged{o}, PartnerSigner: oneKey{newKey(t)}, Transport: s, Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -25,13 +25,10 @@ const (
 	idleTimeout     = 60 * time.Second // how long an unused connection stays open
 )
 
-// NewTransport returns the transport for deliveries. It uses no proxy, follows no redirects, and requires TLS 1.2 or
+// NewTransport returns the transport for deliveries. proxy may be nil. It follows no redirects, and requires TLS 1.2 or
 // newer with the given root certificates (nil means the system's). It uses plain HTTP only to loopback addresses,
-// whatever a host name resolves to.
-func NewTransport(roots *x509.CertPool) http.RoundTripper { return NewProxyTransport(roots, nil) }
-
-// NewProxyTransport is NewTransport with a proxy, which may be nil. The dispatcher bounds the time of a request.
-func NewProxyTransport(roots *x509.CertPool, proxy *egress.Proxy) http.RoundTripper {
+// whatever a host name resolves to. The dispatcher bounds the time of a request.
+func NewTransport(roots *x509.CertPool, proxy *egress.Proxy) http.RoundTripper {
 	return egress.NewTransport(&http.Transport{
 		TLSClientConfig:        &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(0)},
 		TLSHandshakeTimeout:    connectTimeout,

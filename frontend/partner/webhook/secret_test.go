@@ -34,7 +34,7 @@ func TestSecret_WebhooksVerifyWithThePublishedLibrary(t *testing.T) {
 	}))
 	defer server.Close()
 	o := newOutbox(t, server.URL)
-	stop, _ := run(t, o, NewTransport(nil))
+	stop, _ := run(t, o, NewTransport(nil, nil))
 	defer stop()
 	secrets := []string{secretOf("a", secretBytesMin), secretOf("b", secretBytesMax)}
 	for _, present := range append(secrets, "") {

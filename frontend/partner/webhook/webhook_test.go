@@ -223,7 +223,7 @@ func newKey(t testing.TB) *Key {
 func run(t testing.TB, o *outbox, to http.RoundTripper) (stop func(), metrics *prometheus.Registry) {
 	t.Helper()
 	metrics = prometheus.NewRegistry()
-	d, err := New(Config{Outbox: o, Signer: newKey(t), Transport: to, Logger: slog.New(slog.DiscardHandler), Registerer: metrics, Secrets: testKEK})
+	d, err := New(Config{Outbox: o, PartnerSigner: oneKey{newKey(t)}, Transport: to, Logger: slog.New(slog.DiscardHandler), Registerer: metrics, Secrets: testKEK})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -394,7 +394,7 @@ func TestLogSaysWhyAPartnerDoesNotAcceptNotifications(t *testing.T) {
 			var log bytes.Buffer
 			o := newOutbox(t, hook)
 			s := &fakeEndpoint{answer: func(*http.Request) *http.Response { return answer }}
-			d, err := New(Config{Outbox: o, Signer: newKey(t), Transport: s, Logger: slog.New(slog.NewTextHandler(&log, nil)), Registerer: prometheus.NewRegistry()})
+			d, err := New(Config{Outbox: o, PartnerSigner: oneKey{newKey(t)}, Transport: s, Logger: slog.New(slog.NewTextHandler(&log, nil)), Registerer: prometheus.NewRegistry()})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -722,7 +722,7 @@ func TestSignatureIsThatOfStandardWebhooks(t *testing.T) {
 	defer server.Close()
 	o := newOutbox(t, server.URL+"/hook")
 	o.ahead = time.Hour
-	stop, _ := run(t, o, NewTransport(nil))
+	stop, _ := run(t, o, NewTransport(nil, nil))
 	defer stop()
 	id := o.change(t, 1, server.URL+"/hook")
 	r := <-came
@@ -764,7 +764,7 @@ func TestRedirectsAreNotFollowedAndAddressesAreChecked(t *testing.T) {
 		http.Redirect(w, r, "/target", http.StatusTemporaryRedirect)
 	}))
 	defer server.Close()
-	d, err := New(Config{Outbox: newOutbox(t), Signer: newKey(t), Transport: NewTransport(nil), Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
+	d, err := New(Config{Outbox: newOutbox(t), PartnerSigner: oneKey{newKey(t)}, Transport: NewTransport(nil, nil), Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -795,7 +795,7 @@ func TestPartnerThatSwitchesProtocolsHoldsNoDelivery(t *testing.T) {
 	}))
 	defer server.Close()
 	defer close(release)
-	d, err := New(Config{Outbox: newOutbox(t), Signer: newKey(t), Transport: NewTransport(nil), Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
+	d, err := New(Config{Outbox: newOutbox(t), PartnerSigner: oneKey{newKey(t)}, Transport: NewTransport(nil, nil), Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -830,7 +830,7 @@ func TestNoticeSurvivesAConnectionThatThePartnerCloses(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	d, err := New(Config{Outbox: newOutbox(t), Signer: newKey(t), Transport: NewTransport(nil), Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
+	d, err := New(Config{Outbox: newOutbox(t), PartnerSigner: oneKey{newKey(t)}, Transport: NewTransport(nil, nil), Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -851,7 +851,7 @@ func TestPartnersAtOneHostDoNotDelayEachOther(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	d, err := New(Config{Outbox: newOutbox(t), Signer: newKey(t), Transport: NewTransport(nil), Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
+	d, err := New(Config{Outbox: newOutbox(t), PartnerSigner: oneKey{newKey(t)}, Transport: NewTransport(nil, nil), Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -973,4 +973,11 @@ func TestQuickPartnersThatStopAnsweringDoNotDelayOthers(t *testing.T) {
 			}
 		}
 	})
+}
+
+// oneKey signs for all partners.
+type oneKey struct{ *Key }
+
+func (k oneKey) AppendPartnerSignature(dst []byte, _ journal.PartnerID, content []byte) []byte {
+	return k.AppendSignature(dst, content)
 }

@@ -66,7 +66,7 @@ func hookOf(partner int) string { return fmt.Sprintf("https://shop-%d.example/ho
 
 type unsigned struct{}
 
-func (unsigned) AppendSignature(dst, _ []byte) []byte { return dst }
+func (unsigned) AppendPartnerSignature(dst []byte, _ journal.PartnerID, _ []byte) []byte { return dst }
 
 // runBacklog delivers to some partners until the test ends.
 func runBacklog(t *testing.T, partners int, perSecond uint64, to roundTrip) *backlog {
@@ -75,7 +75,7 @@ func runBacklog(t *testing.T, partners int, perSecond uint64, to roundTrip) *bac
 		hooks = append(hooks, hookOf(i+1))
 	}
 	b := &backlog{outbox: newOutbox(t, hooks...), began: time.Now(), perSecond: perSecond}
-	d, err := New(Config{Outbox: b, Signer: unsigned{}, Transport: to, Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
+	d, err := New(Config{Outbox: b, PartnerSigner: unsigned{}, Transport: to, Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -37,7 +37,7 @@ func newBusyLeader(t *testing.T, notices int, age time.Duration) *busyLeader {
 	time.Sleep(age)
 	var err error
 	l.Dispatcher, err = New(Config{
-		Outbox: l.journal, Signer: newKey(t), Transport: l.server, Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry(), Load: l,
+		Outbox: l.journal, PartnerSigner: oneKey{newKey(t)}, Transport: l.server, Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry(), Load: l,
 	})
 	if err != nil {
 		t.Fatal(err)

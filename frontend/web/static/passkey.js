@@ -229,7 +229,7 @@ setUpPage();
 
   function show(page, address, refresh) {
     next = readRefresh(refresh);
-    const waits = next && page.querySelector(".pause"); // older nodes send no data-poll
+    const waits = next && page.querySelector(".pause");
     const sameWait = waits && page.title === title;
     if (waits) plan(poll, next.afterMs);
     else if (next) leaveLater();

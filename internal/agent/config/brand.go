@@ -59,7 +59,7 @@ func (c *Config) MessageTemplates(languages []web.Locale) (all []web.Template, _
 	if err != nil {
 		return nil, err
 	}
-	site, err := web.NewBranded(brand)
+	site, err := web.New(brand)
 	if err != nil {
 		return nil, err
 	}

@@ -27,16 +27,17 @@ import (
 
 // CoreConnection has the flags that say how to reach the core. `netbank serve`, `core check` and `init` share them.
 type CoreConnection struct {
-	CoreAddr     string        `help:"host:port of a core banking system that speaks ISO 8583; after a comma, that of its standby." default:"${core_addr=127.0.0.1:8583}" joined:"" group:"Core banking system:"`
-	CoreDialect  string        `help:"How the core speaks ISO 8583: a YAML file, or a preset that 'netbank core dialect' lists. See docs/core-wire.md. Default: the wire of docs/core-wire.md." placeholder:"FILE" path:"dialect" group:"Core banking system:"`
-	CoreURL      string        `name:"core-url" joined:"" help:"URL of a core that speaks JSON over HTTPS, instead of --core-addr; after a comma, that of its standby. See docs/core-http.md." group:"Core banking system:"`
-	CorePin      string        `help:"The core's certificate (PEM file); while it is being replaced, the old one and the new one. Without it or --core-ca the connection is not encrypted, which is allowed only on loopback." type:"path" group:"Core banking system:"`
-	CoreCA       string        `name:"core-ca" help:"With --core-url, instead of --core-pin: the certificate authority that signs the core's certificate (PEM file)." type:"path" group:"Core banking system:"`
-	CoreCert     string        `help:"Certificate with which this node identifies itself to the core, if the core demands one (PEM file). Needs --core-pin or --core-ca." type:"path" group:"Core banking system:"`
-	CoreKey      string        `help:"Private key of --core-cert (PEM file)." type:"path" group:"Core banking system:"`
-	CoreRefunds  bool          `help:"Send refunds to the core. Give it only after 'netbank core check --core-refunds' has passed: a core that knows no refunds may take one for a debit." group:"Core banking system:"`
-	CoreConns    int           `help:"Number of connections to --core-addr." default:"4" group:"Core banking system:"`
-	CoreLimit    time.Duration `name:"core-timeout" aliases:"core-limit" help:"How long the core may take for a payment before netbank asks for its outcome. Alias: --core-limit." default:"10s" group:"Core banking system:"`
+	CoreAddr    string `help:"host:port of a core banking system that speaks ISO 8583; after a comma, that of its standby." default:"${core_addr=127.0.0.1:8583}" joined:"" group:"Core banking system:"`
+	CoreDialect string `help:"How the core speaks ISO 8583: a YAML file, or a preset that 'netbank core dialect' lists. See docs/core-wire.md. Default: the wire of docs/core-wire.md." placeholder:"FILE" path:"dialect" group:"Core banking system:"`
+	CoreURL     string `name:"core-url" joined:"" help:"URL of a core that speaks JSON over HTTPS, instead of --core-addr; after a comma, that of its standby. See docs/core-http.md." group:"Core banking system:"`
+	CorePin     string `help:"The core's certificate (PEM file); while it is being replaced, the old one and the new one. Without it or --core-ca the connection is not encrypted, which is allowed only on loopback." type:"path" group:"Core banking system:"`
+	CoreCA      string `name:"core-ca" help:"With --core-url, instead of --core-pin: the certificate authority that signs the core's certificate (PEM file)." type:"path" group:"Core banking system:"`
+	CoreCert    string `help:"Certificate with which this node identifies itself to the core, if the core demands one (PEM file). Needs --core-pin or --core-ca." type:"path" group:"Core banking system:"`
+	CoreKey     string `help:"Private key of --core-cert (PEM file)." type:"path" group:"Core banking system:"`
+	CoreRefunds bool   `help:"Send refunds to the core. Give it only after 'netbank core check --core-refunds' has passed: a core that knows no refunds may take one for a debit." group:"Core banking system:"`
+	CoreConns   int    `help:"Number of connections to --core-addr." default:"4" group:"Core banking system:"`
+	// A leader of 0.7.0 starts its local workers with the alias.
+	CoreLimit    time.Duration `name:"core-timeout" aliases:"core-limit" help:"How long the core may take for a payment before netbank asks for its outcome." default:"10s" group:"Core banking system:"`
 	CoreAcquirer string        `help:"ISO 8583 field 32: acquirer ID assigned by the core's operators." default:"1" group:"Core banking system:"`
 	CoreTerminal string        `help:"ISO 8583 field 41: terminal ID." default:"NETBANK1" group:"Core banking system:"`
 	CoreAcceptor string        `help:"ISO 8583 field 42: card acceptor ID, here the bank's channel." default:"NETBANK" group:"Core banking system:"`

@@ -27,8 +27,8 @@ func TestCoreLimitIsAnAliasOfCoreTimeout(t *testing.T) {
 	}
 }
 
-// Version 0.1.0 sends its checksum under the name --core-limit.
-func TestCoreTimeoutIsComparedWithAnOlderLeader(t *testing.T) {
+// Version 0.7.0 sends its checksum under the name --core-limit.
+func TestCoreTimeoutIsComparedUnderItsKey(t *testing.T) {
 	got := phrase.Texts(health.Phrases(Drift(new(Config).SettingChecksums(), map[string]uint32{"--core-limit": 1}), health.Node))
 	if len(got) != 1 || !strings.Contains(got[0], "another --core-timeout than the leader") {
 		t.Errorf("%q", got)

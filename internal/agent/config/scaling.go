@@ -121,8 +121,7 @@ func flagsOf(v reflect.Value) (flags []string) {
 			flags = append(flags, flagsOf(value)...)
 			continue
 		}
-		// Every version knows a flag's alias, and the program's file may have been replaced by an older one.
-		name := cmp.Or(tag.Get("aliases"), tag.Get("name"), kebab(field.Name))
+		name := cmp.Or(tag.Get("name"), kebab(field.Name))
 		text := fmt.Sprint(value.Interface())
 		if list, ok := value.Interface().([]string); ok {
 			text = strings.Join(list, ",")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -174,7 +173,7 @@ func (r *Rotation) reseal(secret command.Secret, id uint64, purpose string, seal
 	replaces := sha256.Sum256(sealed)
 	result, err := r.node.Submit(&journal.Command{Body: &command.Command_Reseal{Reseal: &command.Reseal{Secret: secret, Id: id, Replaces: replaces[:], Sealed: next}}}, time.Now().Add(commitTimeout))
 	if err == nil && result.Verdict == journal.BadCommand {
-		err = errors.New("bank: a coordinator still runs an older version")
+		err = fmt.Errorf("bank: %s: the journal refused the resealed secret: %s", purpose, result.Verdict)
 	}
 	return true, err // if the secret was replaced meanwhile, the next pass looks at it again
 }

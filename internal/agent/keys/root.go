@@ -2,7 +2,6 @@ package keys
 
 import (
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -29,24 +28,20 @@ func EnsureRoot(node *cluster.Node, key *kek.Key) error {
 	if !session.RotationDue(keys, node.Now()) {
 		return nil
 	}
-	if len(keys) == 0 && awaitsFounders(node, node.Status().Node) {
-		return errors.New("bank: the first session key waits for the other coordinators")
-	}
 	if err := CheckRoot(node, key); err != nil {
 		return err
 	}
 	return putRootKey(node, key.Seal)
 }
 
-// keepKey has the journal keep a root key for the user handles of passkeys. That is refused until all coordinators are
-// upgraded. After any failure, the next call of EnsureRoot tries again.
+// keepKey has the journal keep a root key for the user handles of passkeys. After a failure, the next call of EnsureRoot tries again.
 func keepKey(node *cluster.Node) {
 	if keys := node.Keys(); len(keys) > 0 && !slices.ContainsFunc(keys, func(k journal.Key) bool { return k.Kept }) {
 		_, _ = node.Submit(&journal.Command{Body: &command.Command_KeepKey{KeepKey: &command.KeepKey{}}}, time.Now().Add(commitTimeout))
 	}
 }
 
-// putRootKey commits a new session root key. The journal ignores PerPartner until all coordinators know it.
+// putRootKey commits a new session root key.
 func putRootKey(node *cluster.Node, seal func(purpose string, secret []byte) []byte) error {
 	secret := make([]byte, session.RootKeySize)
 	rand.Read(secret)

@@ -7,40 +7,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/frontend/partner/webhook"
 	"netbank/session"
 )
 
-// leaderView is what node 1 knows of node 2.
-type leaderView struct {
-	role    journal.Role
-	version uint32 // that node 2 has told; 0: it is not connected
-	now     time.Duration
-}
-
-func (v *leaderView) Now() journal.Millis { return journal.Millis(v.now.Milliseconds()) }
-
-func (v *leaderView) Membership() *journal.Membership {
-	return &journal.Membership{Nodes: []journal.Node{{ID: 1, Role: journal.RoleCoordinator}, {ID: 2, Role: v.role}, {ID: 3, Role: v.role, Removed: 1}}}
-}
-
-func (v *leaderView) Followers() []cluster.Follower {
-	if v.version == 0 {
-		return nil
-	}
-	return []cluster.Follower{{Node: 2, Up: true, Journal: v.version}}
-}
-
-// upgraded is a bank with a root key for each day, which was upgraded on the second.
-type upgraded struct {
-	t    *testing.T
-	view leaderView
-}
+// upgraded is a bank with a root key for each day. Those of the first two days are bank-wide, as in the data of 0.1.0.
+type upgraded struct{ t *testing.T }
 
 func rootOf(day int) []byte { return bytes.Repeat([]byte{byte(day)}, session.RootKeySize) }
 
@@ -50,7 +25,7 @@ func (u *upgraded) node(day int) *Signer {
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	s := &Signer{node: &u.view}
+	s := new(Signer)
 	var keys []journal.Key
 	for d := 1; d <= day; d++ {
 		created := journal.Millis(int64(d) * session.RotateEvery.Milliseconds())
@@ -62,7 +37,7 @@ func (u *upgraded) node(day int) *Signer {
 	return s
 }
 
-// oldKeys returns what a node with the program from before the upgrade gives to all partners.
+// oldKeys returns the bank-wide keys.
 func (u *upgraded) oldKeys(day int) []string {
 	key, err := webhook.NewKey(rootOf(day), rootOf(day-1))
 	if err != nil {
@@ -91,7 +66,7 @@ func (u *upgraded) verifies(leader *Signer, keys []string) bool {
 }
 
 func TestWebhooks_VerifyAtNoOtherPartnerAfterTwoRotations(t *testing.T) {
-	u := &upgraded{t, leaderView{role: journal.RoleWorker, version: journal.VersionCores}}
+	u := &upgraded{t}
 	for day := 2; day <= 5; day++ {
 		leader, bankWide := u.node(day), day < 4
 		if got := u.verifies(leader, leader.PartnerPublicKeys(2)); got != bankWide {
@@ -105,39 +80,20 @@ func TestWebhooks_VerifyAtNoOtherPartnerAfterTwoRotations(t *testing.T) {
 
 // Nodes look for new keys once a minute, so the one that is asked may be a generation behind the leader, or ahead.
 func TestWebhooks_VerifyWithTheKeysOfEveryNode(t *testing.T) {
-	for _, worker := range []uint32{journal.VersionCores, journal.VersionDiffers, 0} {
-		for day := 3; day <= 6; day++ {
-			f := func(since time.Duration, leaderDay, askedDay int) {
-				t.Helper()
-				u := &upgraded{t, leaderView{journal.RoleWorker, worker, time.Duration(day)*session.RotateEvery + since}}
-				leader, asked := u.node(leaderDay), u.node(askedDay)
-				if !u.verifies(leader, asked.PartnerPublicKeys(1)) {
-					t.Errorf("worker of version %d, day %d: the keys of an upgraded node do not fit", worker, day)
-				}
-				if worker != journal.VersionCores && !u.verifies(leader, u.oldKeys(askedDay)) {
-					t.Errorf("worker of version %d, day %d: its keys do not fit", worker, day)
-				}
-				if day > 4 && u.verifies(leader, asked.PartnerPublicKeys(2)) {
-					t.Errorf("worker of version %d, day %d: another partner's keys fit", worker, day)
-				}
+	u := &upgraded{t}
+	for day := 3; day <= 6; day++ {
+		f := func(leaderDay, askedDay int) {
+			t.Helper()
+			leader, asked := u.node(leaderDay), u.node(askedDay)
+			if !u.verifies(leader, asked.PartnerPublicKeys(1)) {
+				t.Errorf("day %d: the partner's keys do not fit", day)
 			}
-			f(time.Hour, day, day)
-			f(time.Second, day, day)
-			f(RotateEvery, day, day-1)
-			f(RotateEvery, day-1, day)
+			if day > 4 && u.verifies(leader, asked.PartnerPublicKeys(2)) {
+				t.Errorf("day %d: another partner's keys fit", day)
+			}
 		}
+		f(day, day)
+		f(day, day-1)
+		f(day-1, day)
 	}
-}
-
-func TestTheFirstRootKeyWaitsForTheFoundersButNotForever(t *testing.T) {
-	f := func(view leaderView, want bool) {
-		t.Helper()
-		if got := awaitsFounders(&view, 1); got != want {
-			t.Errorf("%+v: waits is %v", view, got)
-		}
-	}
-	f(leaderView{role: journal.RoleCoordinator}, true)
-	f(leaderView{role: journal.RoleCoordinator, version: journal.VersionCores}, false)
-	f(leaderView{role: journal.RoleCoordinator, now: FoundersWait}, false)
-	f(leaderView{role: journal.RoleWorker}, false)
 }

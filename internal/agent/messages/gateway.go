@@ -9,7 +9,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/cluster"
-	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
 	"netbank/frontend/customer"
 	"netbank/frontend/egress"
@@ -32,11 +31,10 @@ type Service struct {
 	tracker     *outlier.Tracker
 	registry    prometheus.Registerer
 	logger      *slog.Logger
-	gateway     atomic.Pointer[message.Gateway]   // nil: there is none
-	notifier    atomic.Pointer[customer.Notifier] // nil until the node serves, and without a gateway
-	notices     atomic.Pointer[notices.Sender]    // the same, and on a worker
-	node        *cluster.Node                     // set before notices
-	codeCalls   CallWindow[string]                // by telephone number: whoever asks for another code tries again
+	gateway     atomic.Pointer[message.Gateway] // nil: there is none
+	notices     atomic.Pointer[notices.Sender]  // nil until the node serves, without a gateway, and on a worker
+	node        *cluster.Node                   // set before notices
+	codeCalls   CallWindow[string]              // by telephone number: whoever asks for another code tries again
 	noticeCalls CallWindow[string]
 }
 
@@ -70,18 +68,6 @@ func (s *Service) Open(token func() string, proxy *egress.Proxy) (customer.Messe
 	}
 	s.gateway.Store(g)
 	return g, g.Close, nil
-}
-
-// NotifyOfCredentials returns ops.Config.Notify.
-func (s *Service) NotifyOfCredentials(feedNotifies func() bool) func(phone, locale string, replaced journal.Credentials, recovered bool) {
-	if s.config.MessageGateway == "" {
-		return nil
-	}
-	return func(phone, locale string, replaced journal.Credentials, recovered bool) {
-		if n := s.notifier.Load(); n != nil && !feedNotifies() {
-			n.Replaced(phone, locale, replaced, recovered)
-		}
-	}
 }
 
 // Conditions says that notices are late or lost, or that this node's circuit breaker has opened. The verdict names that only once

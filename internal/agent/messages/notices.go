@@ -46,14 +46,13 @@ func (s *Service) StartNotifier(node *cluster.Node, sessions *session.Store, bra
 		return func() {}, nil
 	}
 	n, err := customer.NewNotifier(customer.NotifierConfig{
-		Bank: node, Sessions: sessions, Gateway: g, BankName: s.config.BankName, Brand: brand, Location: time.Local, Registerer: s.registry, Logger: s.logger,
+		Bank: node, Sessions: sessions, BankName: s.config.BankName, Brand: brand, Location: time.Local, Registerer: s.registry,
 	})
 	if err != nil {
 		return nil, err
 	}
-	s.notifier.Store(n)
 	if events == nil {
-		return n.Close, nil
+		return func() {}, nil
 	}
 	var rush atomic.Bool
 	sender := notices.New(notices.Config{Bank: node, Feed: events, Notifier: n, Gateway: g, Rush: rush.Load, Logger: s.logger})
@@ -64,7 +63,6 @@ func (s *Service) StartNotifier(node *cluster.Node, sessions *session.Store, bra
 		Name: "netbank_customer_notices_gaps_total", Help: "Ranges of events whose notices could not be sent, because no coordinator had them any more.",
 	}, func() float64 { n, _ := sender.Gaps(); return float64(n) })
 	if err := errors.Join(s.registry.Register(lag), s.registry.Register(gaps)); err != nil {
-		n.Close()
 		return nil, err
 	}
 	s.node = node
@@ -78,7 +76,6 @@ func (s *Service) StartNotifier(node *cluster.Node, sessions *session.Store, bra
 	return func() {
 		cancel()
 		running.Wait()
-		n.Close()
 	}, nil
 }
 

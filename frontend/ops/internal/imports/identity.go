@@ -45,8 +45,7 @@ func personOf(c *api.Customer) command.Person {
 	return command.Person_PERSON_OTHER
 }
 
-// checkPerson refuses a line that may be about another person and does not say so. The journal does the same, but not in a
-// dry run, and not while a coordinator is still to be upgraded.
+// checkPerson refuses a line that may be about another person and does not say so. The journal does the same, but not in a dry run.
 //
 // Known devices are bound to the sealed password. So checkPerson seals another person's anew: banks may give the same
 // first password to everybody.

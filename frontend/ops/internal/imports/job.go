@@ -325,31 +325,15 @@ func refused(cmd *journal.Command, verdict journal.Verdict) error {
 		return wasRemoved(put.Id)
 	case verdict == journal.KeyConflict && put != nil:
 		return fmt.Errorf("customer %d: another customer has one of these IBANs for another account number; correct it, or first import that customer without it", put.Id)
-	case verdict == journal.BadCommand && put.GetSignIn() == command.SignInWay_SIGN_IN_WAY_PROVIDER:
-		return fmt.Errorf(`customer %d: "signIn":"provider" needs this version of netbank on all coordinators; finish the upgrade and import the line again`, put.Id)
-	case verdict == journal.BadCommand && journal.KindSince(cmd) == journal.VersionSafeguards:
-		return errWholeLineWaits
-	case verdict == journal.BadCommand && put.GetOldHash():
-		return fmt.Errorf("customer %d: this passwordHash needs this version of netbank on all nodes; finish the upgrade and import the line again", put.Id)
-	case verdict == journal.BadCommand && put.GetPerson() == command.Person_PERSON_OTHER:
-		return fmt.Errorf(`customer %d: "samePerson":false needs this version of netbank on all coordinators; finish the upgrade and import the line again`, put.Id)
-	case verdict == journal.BadCommand && cmd.GetPutPartner().GetWebhookEvents() == command.WebhookEvents_WEBHOOK_EVENTS_FINAL:
-		return errors.New("webhookEvents needs this version of netbank on all coordinators; finish the upgrade and import the line again")
-	case verdict == journal.BadCommand && cmd.GetPutPartner().GetSymmetricWebhooks():
-		return errors.New("webhookSignatures needs this version of netbank on all coordinators; finish the upgrade and import the line again")
-	case verdict == journal.BadCommand && cmd.GetPutPartner().GetRequireActivation():
-		return errors.New("requireActivation needs this version of netbank on all coordinators; finish the upgrade and import the line again")
-	case verdict == journal.BadCommand && journal.KindSince(cmd) >= journal.VersionSignIn:
-		return errors.New("iban and webhookSecret need this version of netbank on all coordinators; finish the upgrade and import the line again")
 	}
 	why := ""
 	switch verdict {
 	case journal.NotAllowed:
 		why = ": another record has this user name or fingerprint"
 	case journal.NotUpgraded:
-		why = ": debitMax and debitsPerSecond need this version of netbank on all nodes; finish the upgrade and import the line again"
+		why = ": it needs this version of netbank on all nodes; finish the upgrade and import the line again"
 	case journal.TooMany:
-		why = ": it has no room for another one; if you are upgrading the cluster, finish that and import the line again"
+		why = ": it has no room for another one"
 	}
 	return fmt.Errorf("the journal does not take it (%s)%s", verdict, why)
 }

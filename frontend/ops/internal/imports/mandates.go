@@ -313,9 +313,6 @@ func (p *Importer) Refusal(a *command.Agreement, status journal.AgreementStatus,
 	limits := journal.DefaultLimits()
 	switch status {
 	case journal.AgreementNew:
-		if journal.Day(a.ValidTo) > today.AddMonths(journal.MandateMonthsMax) {
-			return fmt.Sprintf("validTo is more than %d months away; repeat the command when all nodes have been upgraded", journal.MandateMonthsMax)
-		}
 		return "something has changed during the import; repeat the command"
 	case journal.AgreementDiffers:
 		return fmt.Sprintf("it is in force with other terms, which never change; correct the line, or revoke mandate %v and give the new terms a new number",

@@ -37,8 +37,6 @@ type waitingLine struct {
 
 var errOutdated = errors.New("the record has changed during the import; import the line again")
 
-var errWholeLineWaits = errors.New("until all coordinators are upgraded, the whole line waits, with whatever it takes away")
-
 // wait puts a line aside.
 func (i *Job) wait(from source, l *Line) error {
 	i.lock.Lock()
@@ -66,9 +64,7 @@ func (i *Job) applyAllowed(w *waitingLine, l *Line) error {
 		return errOutdated
 	case s.part != nil && !w.partApplied:
 		s.part.compared.Approval = s.approval
-		if err := i.apply(w.source, s.part); errors.Is(err, errWholeLineWaits) {
-			i.accept(w.line, s.part, new(Effect), []error{fmt.Errorf("%s: %w", l.name, err)})
-		} else if err != nil {
+		if err := i.apply(w.source, s.part); err != nil {
 			return err
 		}
 		w.partApplied = true
