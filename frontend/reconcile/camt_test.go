@@ -147,8 +147,8 @@ func FuzzStatement(f *testing.F) {
 	f.Add(letters.Replace(document(2, entries)))
 	f.Add(letters.Replace(document(8, entryA, booked("1", "CRDT reversal", refs("<A>")+`<Amt Ccy="CNY">.5</Amt>`, refs("<B>")+`<Amt Ccy="CNY">+0.50</Amt>`))))
 	f.Fuzz(func(t *testing.T, text string) {
-		file, err := Read(strings.NewReader(text))
-		piped, pipedErr := Read(io.MultiReader(strings.NewReader(text)))
+		file, err := Read(strings.NewReader(text), Options{})
+		piped, pipedErr := Read(io.MultiReader(strings.NewReader(text)), Options{})
 		if (err == nil) != (pipedErr == nil) || err == nil && file.lines != piped.lines {
 			t.Fatalf("as a file: %v; from a pipe: %v", err, pipedErr)
 		}

@@ -28,7 +28,7 @@ func payment(n int, state string, granted time.Duration) ops.Payment {
 
 func compare(t *testing.T, lines string, period Period, basis ops.ReconciliationBasis, all ...ops.Payment) (*Report, error) {
 	t.Helper()
-	file, err := Read(strings.NewReader(header + lines))
+	file, err := Read(strings.NewReader(header+lines), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -226,7 +226,7 @@ func TestAFileFromBeforeTheGapHasNoLineInItsOwnDay(t *testing.T) {
 
 func TestAnIncompleteListOfPaymentsGivesNoReport(t *testing.T) {
 	broken := errors.New("broken")
-	file, err := Read(strings.NewReader(header + linesFor(1, 2)))
+	file, err := Read(strings.NewReader(header+linesFor(1, 2)), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

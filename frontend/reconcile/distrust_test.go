@@ -14,7 +14,7 @@ import (
 // warningsOf returns the warnings about a file of the first day, or "trusted".
 func warningsOf(t *testing.T, text string, basis ops.ReconciliationBasis, all []ops.Payment) string {
 	t.Helper()
-	file, err := Read(strings.NewReader(letters.Replace(text)))
+	file, err := Read(strings.NewReader(letters.Replace(text)), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +130,7 @@ func TestOnlyItsTimeMakesALineTooOld(t *testing.T) {
 	f := func(name, at, want string) {
 		t.Helper()
 		today := strings.ReplaceAll(linesFor(130*24+1, 131*24), "\n", ",\n")
-		file, err := Read(strings.NewReader("reference,amount,currency,state,time\n" + today + name + ",12.34,CNY,debited," + at + "\n"))
+		file, err := Read(strings.NewReader("reference,amount,currency,state,time\n"+today+name+",12.34,CNY,debited,"+at+"\n"), Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -162,9 +162,6 @@ type File struct {
 	coded, unsure [declined]bool // by state: its lines have codes; they may not all mean the same
 }
 
-// Read is ReadWith without options.
-func Read(r io.Reader) (*File, error) { return ReadWith(r, Options{}) }
-
 // The beginnings of files that are no tables.
 var (
 	startOfXML   = regexp.MustCompile(`^\s*<(\?xml|!--|(\w+:)?Document\b|[\w:.-]+\s[^>]*xmlns)`)
@@ -172,9 +169,9 @@ var (
 	startOfBAI2  = regexp.MustCompile(`^\s*01,[^\r\n]*/\s*(88,[^\r\n]*\s+)*02,`)
 )
 
-// ReadWith reads a whole file: a table, or statements in ISO 20022's camt.053. An error names the line, the value and the
+// Read reads a whole file: a table, or statements in ISO 20022's camt.053. An error names the line, the value and the
 // remedy.
-func ReadWith(r io.Reader, options Options) (*File, error) {
+func Read(r io.Reader, options Options) (*File, error) {
 	head, r, err := peek(r)
 	if err != nil {
 		return nil, err

@@ -14,7 +14,7 @@ import (
 func TestLinesAreReadAsCoresWriteThem(t *testing.T) {
 	f := func(text, want string) {
 		t.Helper()
-		file, err := Read(strings.NewReader(text))
+		file, err := Read(strings.NewReader(text), Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,7 +34,7 @@ func TestLinesAreReadAsCoresWriteThem(t *testing.T) {
 
 func TestRecordsOnOneLineOfJSONKeepTheirOrder(t *testing.T) {
 	const debit = `{"reference":"018VRLUXW2C1","amount":12.34,"currency":"CNY","state":"debited"}`
-	file, err := Read(strings.NewReader("[" + debit + "," + strings.Replace(debit, "debited", "reversed", 1) + "]"))
+	file, err := Read(strings.NewReader("["+debit+","+strings.Replace(debit, "debited", "reversed", 1)+"]"), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func TestRecordsOnOneLineOfJSONKeepTheirOrder(t *testing.T) {
 func TestABadLineIsRefusedWithItsNumberValueAndRemedy(t *testing.T) {
 	f := func(line, want string) {
 		t.Helper()
-		_, err := Read(strings.NewReader("Title\n" + header + linesFor(1, 1) + "\n" + line + "\n"))
+		_, err := Read(strings.NewReader("Title\n"+header+linesFor(1, 1)+"\n"+line+"\n"), Options{})
 		if err == nil || !strings.HasPrefix(err.Error(), "line 5: ") || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q gives %v, want %q", line, err, want)
 		}
@@ -71,7 +71,7 @@ func FuzzRead(f *testing.F) {
 	f.Add(header + linesFor(1, 2) + "010000000001,-1.00,CNY,reversed\n010000000002,0,USD,debited\n")
 	f.Add("state;ref;ccy;amount\r\nbooked;019ab0c4-5b7e-7c3a-9d2f-0123456789ab;kwd;\"1.234,567\"\r\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		file, err := Read(strings.NewReader(text))
+		file, err := Read(strings.NewReader(text), Options{})
 		if err != nil {
 			return
 		}

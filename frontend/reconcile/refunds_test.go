@@ -61,7 +61,7 @@ func TestOnlyThePaymentsThatTheFileNeedsAreRead(t *testing.T) {
 	lost := slices.Delete(slices.Clone(bank), 2649, 2650)
 	f := func(all []ops.Payment, lines string, period Period, want string, daysMax int) {
 		t.Helper()
-		file, err := Read(strings.NewReader(header + lines))
+		file, err := Read(strings.NewReader(header+lines), Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -53,7 +53,7 @@ func (f *File) readTable(r io.Reader) error {
 			misplaced = line
 		}
 	}}
-	table, err := record.OpenTableWith(r, options, references,
+	table, err := record.OpenTable(r, options, references,
 		record.Column{"amount", "交易金额", "金额", "transaction amount", "发生额"},
 		record.Column{"currency", "ccy", "币种", "交易币种", "transaction currency", "currency code", "币别", "货币", "货币代码"},
 		record.Column{"state", "status", "交易状态", "状态", "transaction status", "交易结果", "处理状态", "result"},

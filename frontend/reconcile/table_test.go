@@ -24,7 +24,7 @@ var (
 // told returns all that a comparison tells about a file, in which <A>, <B> and <R> stand for references.
 func told(text string, options Options, period Period, all []ops.Payment) string {
 	options.Currency = func(numeric int) string { return map[int]string{156: "CNY"}[numeric] }
-	file, err := ReadWith(strings.NewReader(letters.Replace(text)), options)
+	file, err := Read(strings.NewReader(letters.Replace(text)), options)
 	if err != nil {
 		return err.Error()
 	}
@@ -289,7 +289,7 @@ func TestALostPaymentKeepsItsIDFromTheFile(t *testing.T) {
 	lost, cancelled := payment(1, "", time.Hour), payment(2, "cancelled", 2*time.Hour)
 	cancelled.RRN = ""
 	text := "payment id,rrn,amount,ccy,state\n" + lost.ID + ",<A>,1,CNY,debited\n" + cancelled.ID + ",<B>,2,CNY,debited\n"
-	file, err := Read(strings.NewReader(letters.Replace(text)))
+	file, err := Read(strings.NewReader(letters.Replace(text)), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

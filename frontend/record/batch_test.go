@@ -237,7 +237,7 @@ func TestAmountsInAnotherUnitAreRefused(t *testing.T) {
 		"金额（分）": true, "金额(单位：万元)": true, "金额 [in cents]": true, "单位：分,,\n金额": true,
 		"金额（元）": false, "单位：分行\n金额": false, "金额;手续费(分)": false,
 	} {
-		table, err := OpenTable(strings.NewReader(header+"\n1\n"), Column{"金额"})
+		table, err := OpenTable(strings.NewReader(header+"\n1\n"), TableOptions{}, Column{"金额"})
 		if err == nil {
 			table.Close()
 		}

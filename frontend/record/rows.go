@@ -28,8 +28,9 @@ var ErrUnit = errors.New("names another unit than the currency's own; export amo
 // minorUnit matches those remarks of otherUnit that name the minor unit.
 var minorUnit = regexp.MustCompile(`(?i)(分|fen|cents?|minor( units?)?) *([)\]]|$)`)
 
-// OpenTableWith is OpenTable with options.
-func OpenTableWith(r io.Reader, options TableOptions, columns ...Column) (*Table, error) {
+// OpenTable finds a header that has all columns. Its errors, and those of Next, say what to do about the file. The caller
+// closes the table.
+func OpenTable(r io.Reader, options TableOptions, columns ...Column) (*Table, error) {
 	f, err := open(r, options.Encoding)
 	if err != nil {
 		return nil, err

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"regexp"
 	"slices"
@@ -100,12 +99,6 @@ func (r *row) checkVisibleText(columns []int) error {
 }
 
 var errEmpty = errors.New("the file is empty")
-
-// OpenTable finds a header that has all columns. Its errors, and those of Next, say what to do about the file. The caller
-// closes the table.
-func OpenTable(r io.Reader, columns ...Column) (*Table, error) {
-	return OpenTableWith(r, TableOptions{}, columns...)
-}
 
 // Close frees the temporary file, if there is one.
 func (t *Table) Close() { t.file.close() }

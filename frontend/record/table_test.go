@@ -22,7 +22,7 @@ func rowsIn(r io.Reader, label string) string {
 	if err := options.Encoding.UnmarshalText([]byte(label)); err != nil {
 		return err.Error()
 	}
-	table, err := OpenTableWith(r, options, Column{"id", "编号"}, Column{"full name", "name"})
+	table, err := OpenTable(r, options, Column{"id", "编号"}, Column{"full name", "name"})
 	if err == nil {
 		defer table.Close()
 	}
@@ -115,7 +115,7 @@ func TestABadTableIsRefusedWithItsLineAndRemedy(t *testing.T) {
 
 func TestAnotherEncodingLateInAFileRefusesItBeforeItsFirstRow(t *testing.T) {
 	text := "id,name\n" + strings.Repeat("1,a\n", RowBytesMax) + "2,\xca\xbe\xc0\xfd\n"
-	_, err := OpenTableWith(strings.NewReader(text), TableOptions{}, Column{"id"})
+	_, err := OpenTable(strings.NewReader(text), TableOptions{}, Column{"id"})
 	if at, ok := errors.AsType[*LineError](err); !ok || at.Line != RowBytesMax+2 {
 		t.Errorf("opening gives %v", err)
 	}

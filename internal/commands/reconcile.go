@@ -171,7 +171,7 @@ func (c *reconcileCommand) read(t *terminal, period *reconcile.Period) (*reconci
 			return nil, err
 		}
 	}
-	file, err := reconcile.ReadWith(in, c.options())
+	file, err := reconcile.Read(in, c.options())
 	if err != nil {
 		return nil, usage("%s: %w. Nothing was changed", c.name(), textfile.WithFlagRemedy(err))
 	}

@@ -50,7 +50,7 @@ func readAccounts(path string, encoding textfile.Encoding, column record.Column,
 		return nil, errors.Unwrap(err) // the caller names the file
 	}
 	defer file.Close()
-	table, err := record.OpenTableWith(file, record.TableOptions{Encoding: encoding, Strict: true}, column)
+	table, err := record.OpenTable(file, record.TableOptions{Encoding: encoding, Strict: true}, column)
 	if err != nil {
 		return nil, err
 	}
