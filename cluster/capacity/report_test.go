@@ -100,7 +100,7 @@ func TestAProlongedOutageIsReportedAsOne(t *testing.T) {
 	f := func(next journal.Activation, wantEnd journal.Millis) {
 		t.Helper()
 		r := New(&journal.Schedule{Activations: []journal.Activation{{Plan: closed, Start: 500, End: 2000}, next}}, 1000, Load{})
-		if got := r.Outage().End; got != wantEnd {
+		if got := r.Outages()[0].End; got != wantEnd {
 			t.Errorf("before %+v the outage ends at %d, want %d", next, got, wantEnd)
 		}
 	}

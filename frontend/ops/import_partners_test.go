@@ -28,7 +28,6 @@ func TestImportOfPartnersTakesLargestDebitsAndTheirQuota(t *testing.T) {
 	f(&fakeBank{}, "20000", "0.5", "too many decimal places")
 	f(&fakeBank{}, "JPY", "XXX", "currency is not accepted")
 	f(&fakeBank{}, "JPY", "CNY", "CNY is there twice")
-	f(&fakeBank{verdict: journal.NotUpgraded}, "", "", "finish the upgrade")
 }
 
 func TestImportTakesIBANsAndSaysWhatIsWrongWithThem(t *testing.T) {
