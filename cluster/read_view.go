@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/internal/ticks"
 )
 
 // View calls f with this node's copy of the journal. A worker has none: there it returns ErrWorker, and does not call f.
@@ -197,7 +197,7 @@ func (n *Node) countTiersPage() (counts [journal.Tiers]int, whole bool) {
 
 // countTiersAtStart spares the first caller of CountTiers the wait.
 func (n *Node) countTiersAtStart() {
-	for range periodic.Ticks(n.stop, tiersPause) {
+	for range ticks.Every(n.stop, tiersPause) {
 		if _, whole := n.countTiersPage(); whole {
 			return
 		}

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/kek"
 	"netbank/cluster/peer"
 	"netbank/cluster/replica"
+	"netbank/internal/ticks"
 )
 
 // The journal admits a node only under a token. For workers that join by key, the coordinators commit tokens whose secret
@@ -187,7 +187,7 @@ func (mb *Member) knownRemoved(ctx context.Context, known *memberList, credentia
 // AwaitRemoval returns true when a worker that joins by key is no longer a member, and false when ctx is done. A node keeps
 // its number while it runs, so it joins again only at the next Open.
 func (mb *Member) AwaitRemoval(ctx context.Context) bool {
-	for range periodic.Ticks(ctx.Done(), memberCheckEvery) {
+	for range ticks.Every(ctx.Done(), memberCheckEvery) {
 		if !mb.node.Load().Led() && mb.knownRemoved(ctx, mb.members.Load(), mb.port.Identity()) {
 			return true
 		}

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"netbank/cluster"
-	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/peer"
 	"netbank/cluster/replica"
 	"netbank/internal/dialer"
+	"netbank/internal/ticks"
 )
 
 // Intervals and timeouts of the loops.
@@ -34,7 +34,11 @@ func (mb *Member) Run(ctx context.Context, local func(*cluster.Status) LocalStat
 	var all sync.WaitGroup
 	all.Go(func() { mb.publishReports(ctx, local) })
 	if mb.config.Network == nil {
-		all.Go(func() { periodic.Run(ctx.Done(), dialer.RefreshEvery, mb.refreshNames) })
+		all.Go(func() {
+			for range ticks.NowAndEvery(ctx.Done(), dialer.RefreshEvery) {
+				mb.refreshNames()
+			}
+		})
 	}
 	if mb.Worker() {
 		all.Go(func() { mb.watchLeader(ctx) })
@@ -70,13 +74,15 @@ func (mb *Member) refreshNames() {
 
 // publishReports keeps this node's status report up to date.
 func (mb *Member) publishReports(ctx context.Context, local func(*cluster.Status) LocalStatus) {
-	periodic.Run(ctx.Done(), reportEvery, func() { mb.updateReport(local) })
+	for range ticks.NowAndEvery(ctx.Done(), reportEvery) {
+		mb.updateReport(local)
+	}
 }
 
 // watchLeader applies the leader's reports at a worker.
 func (mb *Member) watchLeader(ctx context.Context) {
 	lastLogged := ""
-	for range periodic.Ticks(ctx.Done(), pollEvery) {
+	for range ticks.Every(ctx.Done(), pollEvery) {
 		leader, ok := mb.leaderReport()
 		if !ok || leader.Led == nil {
 			continue
@@ -94,7 +100,7 @@ func (mb *Member) watchLeader(ctx context.Context) {
 func (mb *Member) watchJournal(ctx context.Context) {
 	var last *journal.Membership
 	lastLogged := ""
-	for range periodic.Ticks(ctx.Done(), pollEvery) {
+	for range ticks.Every(ctx.Done(), pollEvery) {
 		n := mb.node.Load()
 		m := n.Membership()
 		mb.liveness.observe(n, m)
@@ -117,28 +123,32 @@ func (mb *Member) watchJournal(ctx context.Context) {
 // watchRemoval asks the other coordinators while this one has no leader, because a removal never reaches the journal of a node
 // that was down. One refusal is enough: a coordinator that admits this node may have missed the removal too.
 func (mb *Member) watchRemoval(ctx context.Context) {
-	periodic.Run(ctx.Done(), removalCheckEvery, func() {
-		if mb.node.Load().Led() {
-			mb.removed.Store(false)
+	for range ticks.NowAndEvery(ctx.Done(), removalCheckEvery) {
+		mb.checkRemoval(ctx)
+	}
+}
+
+func (mb *Member) checkRemoval(ctx context.Context) {
+	if mb.node.Load().Led() {
+		mb.removed.Store(false)
+		return
+	}
+	admitted := false
+	for _, m := range mb.members.Load().coordinators(0) {
+		if m.Node == mb.ID() {
+			continue
+		}
+		switch _, err := probe(ctx, mb.port, m.Node); {
+		case errors.Is(err, peer.ErrRemoved):
+			mb.removed.Store(true)
 			return
+		case err == nil:
+			admitted = true
 		}
-		admitted := false
-		for _, m := range mb.members.Load().coordinators(0) {
-			if m.Node == mb.ID() {
-				continue
-			}
-			switch _, err := probe(ctx, mb.port, m.Node); {
-			case errors.Is(err, peer.ErrRemoved):
-				mb.removed.Store(true)
-				return
-			case err == nil:
-				admitted = true
-			}
-		}
-		if admitted {
-			mb.removed.Store(false)
-		}
-	})
+	}
+	if admitted {
+		mb.removed.Store(false)
+	}
 }
 
 // applyMembers stores the members of the journal as this node's own list.
@@ -158,7 +168,7 @@ func (mb *Member) applyMembers(m *journal.Membership) error {
 // runLeaderTasks does the leader's tasks while this node leads.
 func (mb *Member) runLeaderTasks(ctx context.Context) {
 	lastLogged := ""
-	for range periodic.Ticks(ctx.Done(), reconcileEvery) {
+	for range ticks.Every(ctx.Done(), reconcileEvery) {
 		if !mb.node.Load().Leading() {
 			lastLogged = ""
 			continue

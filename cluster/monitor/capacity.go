@@ -11,9 +11,9 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/capacity"
 	"netbank/cluster/gate"
-	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
+	"netbank/internal/ticks"
 )
 
 // When the bank counts as busy.
@@ -49,7 +49,9 @@ type reading struct {
 
 // Run keeps the report up to date until ctx is done.
 func (c *Capacity) Run(ctx context.Context) {
-	periodic.Run(ctx.Done(), lookEvery, c.look)
+	for range ticks.NowAndEvery(ctx.Done(), lookEvery) {
+		c.look()
+	}
 }
 
 func (c *Capacity) look() {

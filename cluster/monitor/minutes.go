@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/verdict"
+	"netbank/internal/ticks"
 )
 
 const (
@@ -31,7 +31,7 @@ var levels = [journal.Conditions]verdict.Level{
 
 // recordMinutes commits how the bank stood during each minute, while this node leads.
 func (m *Monitor) recordMinutes(ctx context.Context) {
-	for range periodic.Ticks(ctx.Done(), recordEvery) {
+	for range ticks.Every(ctx.Done(), recordEvery) {
 		if !m.Node.Leading() {
 			continue
 		}

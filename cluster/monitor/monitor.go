@@ -13,9 +13,9 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/capacity"
 	"netbank/cluster/gate"
-	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
+	"netbank/internal/ticks"
 )
 
 const (
@@ -100,7 +100,9 @@ func (m *Monitor) Run(ctx context.Context) {
 	var recorder sync.WaitGroup
 	defer recorder.Wait()
 	recorder.Go(func() { m.recordMinutes(ctx) })
-	periodic.Run(ctx.Done(), lookEvery, m.look)
+	for range ticks.NowAndEvery(ctx.Done(), lookEvery) {
+		m.look()
+	}
 }
 
 func (m *Monitor) now() time.Time { return m.Node.TimeOf(m.Node.Now()).UTC() }

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"netbank/cluster/internal/periodic"
+	"netbank/internal/ticks"
 )
 
 const (
@@ -40,7 +40,9 @@ func (r *Replica) noteCommitted() {
 			noted = index
 		}
 	}
-	periodic.Run(r.unwatch, committedInterval, note)
+	for range ticks.NowAndEvery(r.unwatch, committedInterval) {
+		note()
+	}
 	note()
 }
 

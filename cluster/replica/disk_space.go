@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"netbank/cluster/internal/periodic"
+	"netbank/internal/ticks"
 )
 
 const (
@@ -22,7 +22,9 @@ const (
 // watchDisk measures the free space for Stats until Close. It has a goroutine of its own because a disk that hangs may
 // never answer, while status and metrics must.
 func (r *Replica) watchDisk() {
-	periodic.Run(r.stop, diskInterval, r.measureDisk)
+	for range ticks.NowAndEvery(r.stop, diskInterval) {
+		r.measureDisk()
+	}
 }
 
 // measureDisk updates what Stats says about the disk, and whether the log may grow for members that are behind.

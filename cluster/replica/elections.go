@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"netbank/cluster/internal/periodic"
+	"netbank/internal/ticks"
 )
 
 const (
@@ -73,7 +73,7 @@ func (e *elections) isCandidate() bool {
 func (e *elections) watch(usual time.Duration, stop <-chan struct{}) {
 	r := e.raft.Load()
 	led := r.CurrentTerm() // the last term in which this node knew a leader
-	for range periodic.Ticks(stop, electionsInterval) {
+	for range ticks.Every(stop, electionsInterval) {
 		term := r.CurrentTerm()
 		if leader, _ := r.LeaderWithID(); leader != "" {
 			led = term

@@ -10,11 +10,11 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/gate"
-	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/phrase"
 	"netbank/cluster/scaling/expansion"
+	"netbank/internal/ticks"
 )
 
 // ownerTimeout bounds the question whether something else, such as Kubernetes' autoscaler, controls the workers. It is
@@ -108,7 +108,7 @@ func (as *Autoscaler) Finding() *expansion.Finding { return as.finding.Load() }
 // Run runs the autoscaler until ctx is done. Each leadership starts afresh.
 func (as *Autoscaler) Run(ctx context.Context) {
 	var e *expansion.Expansion
-	for range periodic.Ticks(ctx.Done(), expansion.LookEvery) {
+	for range ticks.Every(ctx.Done(), expansion.LookEvery) {
 		if !as.config.Node.Leading() {
 			e, as.capacity = nil, capacityTracker{}
 			as.finding.Store(nil)

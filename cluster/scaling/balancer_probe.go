@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"netbank/cluster"
-	"netbank/cluster/internal/periodic"
 	"netbank/internal/dialer"
+	"netbank/internal/ticks"
 )
 
 // Settings with which the leader tests whether balancers send customers to new workers.
@@ -33,7 +33,7 @@ func ProbeBalancers(ctx context.Context, node *cluster.Node, unused func() (name
 	client := newProbeClient()
 	var waiting, logged string
 	var since time.Time
-	for range periodic.Ticks(ctx.Done(), probeEvery) {
+	for range ticks.Every(ctx.Done(), probeEvery) {
 		if !node.Leading() {
 			continue
 		}

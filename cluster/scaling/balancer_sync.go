@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"netbank/cluster"
-	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
+	"netbank/internal/ticks"
 )
 
 // Intervals with which a leader tells balancers about workers.
@@ -61,7 +61,7 @@ func (b *BalancerSync) Run(ctx context.Context) {
 		sent  []Route
 		at    time.Time
 	)
-	for range periodic.Ticks(ctx.Done(), balancerPollEvery) {
+	for range ticks.Every(ctx.Done(), balancerPollEvery) {
 		n := b.node
 		if !n.Leading() {
 			known, sent, at = routeTable{}, nil, time.Time{}

@@ -6,8 +6,8 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
-	"netbank/internal/agent/ticks"
 	"netbank/internal/health"
+	"netbank/internal/ticks"
 )
 
 // approvalEvery is the time between two attempts to put --scale-approval into the journal.
@@ -15,7 +15,7 @@ const approvalEvery = 200 * time.Millisecond
 
 // commitApprovalFlag puts the rule of --scale-approval into the journal, unless that has one. It waits for a leader.
 func (a *Agent) commitApprovalFlag(ctx context.Context) {
-	for range ticks.Every(ctx, approvalEvery) {
+	for range ticks.Every(ctx.Done(), approvalEvery) {
 		if a.node.Operators().Rule != journal.ApprovalUnset {
 			return
 		}

@@ -8,7 +8,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
-	"netbank/internal/agent/ticks"
+	"netbank/internal/ticks"
 )
 
 // capacityEvery is the time between two attempts to put --core-capacity into the journal.
@@ -19,7 +19,7 @@ func (a *Agent) commitCapacityFlag(ctx context.Context) {
 	if a.config.CoreCapacity == 0 || a.node.Worker() {
 		return
 	}
-	for range ticks.Every(ctx, capacityEvery) {
+	for range ticks.Every(ctx.Done(), capacityEvery) {
 		policy := a.node.Policy()
 		if policy.Version > 0 {
 			return

@@ -11,7 +11,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
-	"netbank/internal/agent/ticks"
+	"netbank/internal/ticks"
 )
 
 // Intervals with which a node follows orders to drain it.
@@ -153,7 +153,7 @@ func (v *drainState) connectionsText() *phrase.Phrase {
 // transfer the leadership to a coordinator that is not drained.
 func (a *Agent) watchDrain(ctx context.Context) {
 	var steppedDown time.Time
-	for range ticks.NowAndEvery(ctx, DrainPollEvery) {
+	for range ticks.NowAndEvery(ctx.Done(), DrainPollEvery) {
 		if a.config.Standby {
 			a.followAssignment()
 		}

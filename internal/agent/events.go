@@ -10,8 +10,8 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/ops"
-	"netbank/internal/agent/ticks"
 	"netbank/internal/feed"
+	"netbank/internal/ticks"
 )
 
 const (
@@ -93,7 +93,7 @@ func beyondJournal(n coordinator, cursor journal.Cursor) bool {
 func (a *Agent) reportFailures() func(*command.Attempt) {
 	waiting := make(chan *command.Attempt, FailuresWaitingMax)
 	a.background.Go(func() {
-		for range ticks.Every(a.backgroundCtx, FailuresEvery) {
+		for range ticks.Every(a.backgroundCtx.Done(), FailuresEvery) {
 			failures := make([]*command.Attempt, min(len(waiting), journal.FailuresMax))
 			for i := range failures {
 				failures[i] = <-waiting

@@ -9,8 +9,8 @@ import (
 
 	"netbank/frontend/edge"
 	"netbank/internal/agent/host"
-	"netbank/internal/agent/ticks"
 	"netbank/internal/health"
+	"netbank/internal/ticks"
 	"netbank/session/derive"
 )
 
@@ -57,7 +57,7 @@ func (a *Agent) runLoadShedding(ctx context.Context) {
 	own, _ := host.OwnCPUTime()
 	pid := a.hashing.PID()
 	signIns := host.SchedStatOf(pid)
-	for range ticks.Every(ctx, edge.ShedEvery) {
+	for range ticks.Every(ctx.Done(), edge.ShedEvery) {
 		lastOwn, last, lastPID := own, signIns, pid
 		own, _ = host.OwnCPUTime()
 		pid = a.hashing.PID()

@@ -5,9 +5,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"netbank/internal/agent/ticks"
 	"netbank/internal/dialer"
 	"netbank/internal/health"
+	"netbank/internal/ticks"
 )
 
 const logProbeEvery = 5 * time.Second
@@ -22,7 +22,7 @@ func (a *Agent) watchLog() {
 		return
 	}
 	a.background.Go(func() {
-		for range ticks.Every(a.backgroundCtx, logProbeEvery) {
+		for range ticks.Every(a.backgroundCtx.Done(), logProbeEvery) {
 			log.Probe()
 		}
 	})
@@ -33,7 +33,7 @@ func (a *Agent) refreshNames() {
 	if !a.config.Lab.OwnsProcess() {
 		return
 	}
-	for range ticks.NowAndEvery(a.backgroundCtx, dialer.RefreshEvery) {
+	for range ticks.NowAndEvery(a.backgroundCtx.Done(), dialer.RefreshEvery) {
 		for _, flag := range addressFlags(&a.config) {
 			dialer.Default.Refresh(dialer.Host(flag[1]))
 		}

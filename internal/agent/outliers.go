@@ -8,8 +8,8 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/frontend/egress"
-	"netbank/internal/agent/ticks"
 	"netbank/internal/outlier"
+	"netbank/internal/ticks"
 	"netbank/session"
 	"netbank/session/derive"
 )
@@ -107,7 +107,7 @@ func (a *Agent) trackOutlier(ctx context.Context) {
 	if e := a.risk.Load(); e != nil {
 		a.background.Go(func() { a.probe(ctx, outlier.Risk, &a.outliers.risk, e.Connect) })
 	}
-	for range ticks.Every(ctx, starvationEvery) {
+	for range ticks.Every(ctx.Done(), starvationEvery) {
 		if a.contention().Starved && a.signingIn() {
 			a.outliers.processor.RecordWork(time.Now(), true)
 		}
@@ -116,7 +116,7 @@ func (a *Agent) trackOutlier(ctx context.Context) {
 
 // probe connects to a service whenever no call has just succeeded, until ctx is done.
 func (a *Agent) probe(ctx context.Context, cause outlier.Cause, t *outlier.Tracker, connect func(context.Context) error) {
-	for range ticks.NowAndEvery(ctx, probeEvery) {
+	for range ticks.NowAndEvery(ctx.Done(), probeEvery) {
 		before := t.Report(time.Now())
 		if before.State == outlier.Succeeds && before.Seconds == 0 {
 			continue

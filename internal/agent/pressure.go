@@ -6,7 +6,7 @@ import (
 
 	"netbank/cluster/scaling/expansion"
 	"netbank/internal/agent/host"
-	"netbank/internal/agent/ticks"
+	"netbank/internal/ticks"
 )
 
 // PressureEvery is the time between two measurements of how busy a node is.
@@ -16,7 +16,7 @@ const PressureEvery = time.Second
 func (a *Agent) measurePressure(ctx context.Context, d *listeners) {
 	var meter expansion.Meter
 	group, began := host.OwnCgroup(), time.Now()
-	for range ticks.NowAndEvery(ctx, PressureEvery) {
+	for range ticks.NowAndEvery(ctx.Done(), PressureEvery) {
 		pool := a.sessions.Pool()
 		r := expansion.Reading{
 			At: time.Since(began), Hashing: pool.Worked, Workers: pool.Workers, Wait: pool.Wait,

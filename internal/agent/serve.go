@@ -16,8 +16,8 @@ import (
 	"netbank/internal/agent/config"
 	"netbank/internal/agent/host"
 	"netbank/internal/agent/keys"
-	"netbank/internal/agent/ticks"
 	"netbank/internal/exit"
+	"netbank/internal/ticks"
 )
 
 // serve opens the listeners and keeps them open until ctx is done or one of them fails.
@@ -134,7 +134,7 @@ func (a *Agent) warnAboutListeners(d *listeners) {
 func (a *Agent) awaitQueue(pages *customer.Pages, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	for range ticks.NowAndEvery(ctx, DrainPollEvery) {
+	for range ticks.NowAndEvery(ctx.Done(), DrainPollEvery) {
 		if a.fence.Halted() != nil {
 			return
 		}
@@ -192,7 +192,7 @@ func (a *Agent) watchOperator(ctx context.Context, listenersClosed func()) error
 
 // rotateKeys commits a new session root key when one is due, and applies committed keys.
 func (a *Agent) rotateKeys(ctx context.Context) {
-	for range ticks.Every(ctx, keys.RotateEvery) {
+	for range ticks.Every(ctx.Done(), keys.RotateEvery) {
 		if !a.node.Leading() {
 			// Another node commits the key.
 		} else if err := keys.EnsureRoot(a.node, a.key); err != nil {

@@ -23,9 +23,9 @@ import (
 	"netbank/frontend/customer"
 	"netbank/frontend/edge"
 	"netbank/frontend/partner"
-	"netbank/internal/agent/ticks"
 	"netbank/internal/kubeapi"
 	"netbank/internal/secretfile"
+	"netbank/internal/ticks"
 )
 
 // Fallback makes the Services fail open, which Kubernetes cannot: without a ready pod, an Ingress shows its own error, and partners cannot
@@ -89,7 +89,7 @@ func (f *Fallback) serve(ctx context.Context, customers, partners *edge.Listener
 		server.DisableKeepalive = true // the next request may find a node
 		group.Go(func() error { return edge.Serve(ctx, server, listener, edge.Drain{}) })
 	}
-	for range ticks.NowAndEvery(ctx, pollEvery) {
+	for range ticks.NowAndEvery(ctx.Done(), pollEvery) {
 		if err := f.follow(ctx); err != nil {
 			f.logger.Warn("the fallback cannot follow the Service, and is not ready", "error", err)
 		}

@@ -88,6 +88,9 @@ const secretFile = "internal/secretfile"
 // textFile is one too, because all files that users write are decoded alike.
 const textFile = "internal/textfile"
 
+// ticks is one too, because the cluster and the agent pace their loops alike.
+const ticks = "internal/ticks"
+
 // kubeAPI is one too, because scaling and the commands for Kubernetes share it.
 const kubeAPI = "internal/kubeapi"
 
@@ -106,7 +109,7 @@ const passwordHash = "session/derive"
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", wire, "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", pacing, presence, waitingRules, sizing, conditions, timeText, dialer, secretFile, textFile, kubeAPI, outliers, identityClient, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", wire, "cluster", authenticator, passwordHash, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", pacing, presence, waitingRules, sizing, conditions, timeText, dialer, secretFile, textFile, ticks, kubeAPI, outliers, identityClient, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -119,7 +122,7 @@ func TestImportsRunOneWay(t *testing.T) {
 	allowed := map[string][]string{
 		"cluster/journal": {},
 		"cluster/gate":    {pacing},
-		"cluster":         {"cluster/journal", "cluster/gate", wire, waitingRules, pacing, presence, sizing, timeText, dialer, secretFile, kubeAPI, outliers},
+		"cluster":         {"cluster/journal", "cluster/gate", wire, waitingRules, pacing, presence, sizing, timeText, dialer, secretFile, ticks, kubeAPI, outliers},
 		"session":         {"cluster/journal", "cluster/gate", passwordHash},
 		passwordHash:      {},
 		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules, pacing, conditions, dialer, identityClient, textFile},
@@ -131,6 +134,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		conditions:        {"cluster"}, // for phrases
 		identityClient:    {"cluster", conditions},
 		timeText:          {},
+		ticks:             {},
 		textFile:          {},
 		yamlReader:        {textFile},
 		"core-adapter":    {yamlReader, dialer},
@@ -144,7 +148,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		"bench":           {"core-adapter", "cluster/gate", waitingRules, sizing, authenticator, passwordHash}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
 			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, dialer, authenticator, passwordHash,
-			secretFile, textFile, kubeAPI, outliers, identityClient,
+			secretFile, textFile, ticks, kubeAPI, outliers, identityClient,
 		},
 	}
 	allowed["cmd"] = append([]string{"internal"}, allowed["internal"]...)

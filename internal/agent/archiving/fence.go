@@ -18,9 +18,9 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/internal/agent/config"
-	"netbank/internal/agent/ticks"
 	"netbank/internal/archive"
 	"netbank/internal/exit"
+	"netbank/internal/ticks"
 )
 
 // How a coordinator asks the archive whether its journal is the bank's newest. Without an answer it goes on.
@@ -119,7 +119,7 @@ func bootID() []byte {
 // awaitAnswer checks a generation until the archive answers. An empty mount point is no answer.
 func (f *Fence) awaitAnswer(ctx context.Context, generation string) error {
 	err := fmt.Errorf("%s is not mounted", f.archive)
-	for range ticks.NowAndEvery(ctx, startPoll) {
+	for range ticks.NowAndEvery(ctx.Done(), startPoll) {
 		if f.archive.Unmounted(ctx) {
 			continue
 		}
@@ -182,7 +182,7 @@ func (f *Fence) Run(ctx context.Context, node *cluster.Node) {
 	f.started.Store(true)
 	_ = atomicfile.Write(f.config.DataDir, bootName, bootID()) // without it, the next start waits as after a boot
 	stored := ""
-	for range ticks.NowAndEvery(ctx, FenceEvery) {
+	for range ticks.NowAndEvery(ctx.Done(), FenceEvery) {
 		name := archive.GenerationName(node.LogPosition())
 		if name != stored && atomicfile.Write(f.config.DataDir, generationName, []byte(name)) == nil {
 			stored = name

@@ -15,10 +15,10 @@ import (
 	"netbank/cluster/kek"
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
-	"netbank/internal/agent/ticks"
 	"netbank/internal/archive"
 	"netbank/internal/feed"
 	"netbank/internal/health"
+	"netbank/internal/ticks"
 )
 
 // lagMax is the lag of the archive from which the status warns.
@@ -71,7 +71,7 @@ func (w *Writer) Run(ctx context.Context) {
 	var writing sync.WaitGroup
 	defer writing.Wait()
 	writing.Go(func() { w.archive.Run(ctx) })
-	for range ticks.NowAndEvery(ctx, FenceEvery) {
+	for range ticks.NowAndEvery(ctx.Done(), FenceEvery) {
 		s := w.archive.Status()
 		w.node.SetArchiveWorks(s.Err == nil && !s.Reaches.IsZero())
 	}

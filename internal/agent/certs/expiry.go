@@ -16,9 +16,9 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/membership"
 	"netbank/frontend/ops"
-	"netbank/internal/agent/ticks"
 	"netbank/internal/pki"
 	"netbank/internal/secretfile"
+	"netbank/internal/ticks"
 )
 
 // WorkerTokenWarnFor is how long before the last join token for workers expires there is a warning, if each start of a
@@ -66,7 +66,7 @@ func (x *Expiries) Report() []expiry.Item { return x.last.Load().report }
 
 // Run keeps the list up to date until ctx is done.
 func (x *Expiries) Run(ctx context.Context) {
-	for range ticks.Every(ctx, FilesReadEvery) {
+	for range ticks.Every(ctx.Done(), FilesReadEvery) {
 		x.reviewExpiries()
 	}
 }

@@ -18,9 +18,9 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
 	"netbank/internal/agent/config"
-	"netbank/internal/agent/ticks"
 	"netbank/internal/health"
 	"netbank/internal/secretfile"
+	"netbank/internal/ticks"
 )
 
 const (
@@ -222,7 +222,7 @@ func (f *Files) Watch(registry prometheus.Registerer) error {
 
 // Run reloads the files until ctx is done.
 func (f *Files) Run(ctx context.Context) {
-	for range ticks.Every(ctx, FilesReadEvery) {
+	for range ticks.Every(ctx.Done(), FilesReadEvery) {
 		f.reloadFiles()
 	}
 }

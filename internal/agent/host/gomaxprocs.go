@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"netbank/internal/agent/ticks"
+	"netbank/internal/ticks"
 )
 
 const (
@@ -71,7 +71,7 @@ func WatchProcessors(ctx context.Context, logger *slog.Logger, resize ...func(pr
 func onChange(ctx context.Context, share func() string, changed func()) {
 	last := share()
 	changed()
-	for range ticks.Every(ctx, processorsPollEvery) {
+	for range ticks.Every(ctx.Done(), processorsPollEvery) {
 		if now := share(); now != last {
 			last = now
 			changed()

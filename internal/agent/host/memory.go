@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"netbank/internal/agent/ticks"
+	"netbank/internal/ticks"
 )
 
 // Limits of the heap. By default Go lets the heap grow to twice the live size. Then 15,000 unauthenticated clients who hold
@@ -81,7 +81,7 @@ func BoundMemory(ctx context.Context) {
 		return
 	}
 	memory := Memory()
-	for range ticks.NowAndEvery(ctx, memoryAdjust) {
+	for range ticks.NowAndEvery(ctx.Done(), memoryAdjust) {
 		limit, growth := memoryLimit(liveMemory(), memory)
 		debug.SetMemoryLimit(limit)
 		if os.Getenv("GOGC") == "" {

@@ -20,8 +20,8 @@ import (
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 	"netbank/internal/agent/certs"
-	"netbank/internal/agent/ticks"
 	"netbank/internal/health"
+	"netbank/internal/ticks"
 	"netbank/session"
 )
 
@@ -63,7 +63,7 @@ func NewRotation(key *kek.Key, file string, node *cluster.Node, member *membersh
 // Run carries out the replacement of the key-encryption key until ctx is done.
 func (r *Rotation) Run(ctx context.Context) {
 	clean, last := 0, ""
-	for range ticks.Every(ctx, RekeyEvery) {
+	for range ticks.Every(ctx.Done(), RekeyEvery) {
 		r.file.Poll(r.logger)
 		r.Follow()
 		ids := r.key.IDs()

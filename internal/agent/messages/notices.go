@@ -16,10 +16,10 @@ import (
 	"netbank/frontend/customer"
 	"netbank/frontend/web"
 	"netbank/internal/agent/host"
-	"netbank/internal/agent/ticks"
 	"netbank/internal/feed"
 	"netbank/internal/health"
 	"netbank/internal/notices"
+	"netbank/internal/ticks"
 	"netbank/session"
 )
 
@@ -82,7 +82,7 @@ func (s *Service) StartNotifier(node *cluster.Node, sessions *session.Store, bra
 // watchRush finds out once a second whether payments need this node's processors.
 func watchRush(ctx context.Context, events *feed.Feed, load func() *expansion.Pressure, rush *atomic.Bool) {
 	index, own := events.End().Index, host.SchedStatOf(os.Getpid())
-	for range ticks.Every(ctx, time.Second) {
+	for range ticks.Every(ctx.Done(), time.Second) {
 		lastIndex, last := index, own
 		index, own = events.End().Index, host.SchedStatOf(os.Getpid())
 		pressure := load()

@@ -1,4 +1,4 @@
-package periodic
+package ticks
 
 import (
 	"context"
@@ -8,13 +8,15 @@ import (
 	"time"
 )
 
-func TestRunCallsAtOnceAndAtEachTickUntilItIsStopped(t *testing.T) {
+func TestNowAndEvery_YieldsAtOnceAndAtEachTickUntilItIsStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
 		defer cancel()
 		began := time.Now()
 		var calls []time.Duration
-		Run(ctx.Done(), time.Second, func() { calls = append(calls, time.Since(began)) })
+		for range NowAndEvery(ctx.Done(), time.Second) {
+			calls = append(calls, time.Since(began))
+		}
 		if !slices.Equal(calls, []time.Duration{0, time.Second, 2 * time.Second}) {
 			t.Errorf("called after %v", calls)
 		}

@@ -2,19 +2,18 @@
 package ticks
 
 import (
-	"context"
 	"iter"
 	"time"
 )
 
-// Every yields after every period, until ctx is done.
-func Every(ctx context.Context, period time.Duration) iter.Seq[time.Time] {
+// Every yields after every period, until stop is closed. Like a time.Ticker, it drops the ticks that a slow loop misses.
+func Every(stop <-chan struct{}, period time.Duration) iter.Seq[time.Time] {
 	return func(yield func(time.Time) bool) {
 		ticker := time.NewTicker(period)
 		defer ticker.Stop()
 		for {
 			select {
-			case <-ctx.Done():
+			case <-stop:
 				return
 			case now := <-ticker.C:
 				if !yield(now) {
@@ -26,10 +25,10 @@ func Every(ctx context.Context, period time.Duration) iter.Seq[time.Time] {
 }
 
 // NowAndEvery is like Every, but first yields at once.
-func NowAndEvery(ctx context.Context, period time.Duration) iter.Seq[time.Time] {
+func NowAndEvery(stop <-chan struct{}, period time.Duration) iter.Seq[time.Time] {
 	return func(yield func(time.Time) bool) {
 		if yield(time.Now()) {
-			Every(ctx, period)(yield)
+			Every(stop, period)(yield)
 		}
 	}
 }
