@@ -45,7 +45,6 @@ type Dev struct {
 	CoreModel     string `help:"How the simulated core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY." default:"ps"`
 	CoreSeats     int    `help:"Ceiling on the number of seats. A seat is one call to the core at a time." default:"64"`
 	CoreSeatsAuto bool   `help:"Ignore --core-seats, and derive the ceiling from the stated capacity, as in a bank made by 'netbank init'."`
-	NoCache       bool   `help:"Turn the nodes' session cache off."`
 	NoLine        bool   `help:"Refuse new customers when too many come, instead of letting them wait in line."`
 	NoLimits      bool   `help:"Set no limits of the bank at the first start, as for load tests."`
 	CoreFixed     bool   `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
@@ -307,9 +306,6 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	}
 	if d.CoreFixed {
 		args = append(args, "--core-fixed")
-	}
-	if d.NoCache {
-		args = append(args, "--session-cache", "0")
 	}
 	if d.NoLine {
 		args = append(args, "--no-line")
