@@ -198,6 +198,18 @@ func TestPasskey_OfAnotherOriginUnverifiedUnknownOrUnsignedIsRefused(t *testing.
 	})
 }
 
+func TestNewPasskey_NeedNotHaveItsKeysSorted(t *testing.T) {
+	a := passkeytest.New(site.Origin)
+	a.Unsorted = true
+	made, err := a.Create(site.creationOptions(&Session{Profile: &Profile{}}, clearHandle(1), [32]byte{1}, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := (&Store{site: site}).MadePasskey([32]byte{1}, []byte(made)); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestNewPasskey_MadeElsewhereUnverifiedOrForAnotherChangeIsRefused(t *testing.T) {
 	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		s := withSite(node())

@@ -201,13 +201,16 @@ func (p *PasskeySite) verify(a *protocol.ParsedCredentialAssertionData, challeng
 		false, true, true, key, protocol.SignaturePolicy{})
 }
 
+// anyKeyOrder admits the authenticators in use that do not sort the keys of their CBOR maps.
+var anyKeyOrder = protocol.WithResponsePolicy(protocol.ResponsePolicy{AllowNonCanonicalKeyOrder: true})
+
 // parseAssertion parses what a browser sent. It never panics, whatever an attacker sends as CBOR and JSON: size and
 // nesting are bounded before the library parses them.
 func parseAssertion(text []byte) (*protocol.ParsedCredentialAssertionData, error) {
 	if len(text) == 0 || len(text) > assertionBytesMax || depth(text) > passkeyDepth {
 		return nil, ErrMalformed
 	}
-	return protocol.ParseCredentialRequestResponseBytes(text)
+	return protocol.ParseCredentialRequestResponseBytes(text, anyKeyOrder)
 }
 
 // depth returns the deepest nesting of a JSON text. Brackets within strings count as well.
@@ -236,7 +239,7 @@ func (s *Store) MadePasskey(challenge [sha256.Size]byte, attestation []byte) (jo
 	if !s.site.On() || len(attestation) == 0 || len(attestation) > attestationBytesMax || depth(attestation) > passkeyDepth {
 		return journal.Passkey{}, ErrMalformed
 	}
-	made, err := protocol.ParseCredentialCreationResponseBytes(attestation)
+	made, err := protocol.ParseCredentialCreationResponseBytes(attestation, anyKeyOrder)
 	if err != nil {
 		return journal.Passkey{}, ErrMalformed
 	}

@@ -22,6 +22,7 @@ type Authenticator struct {
 	Count    uint32 // the last value of the counter
 	Careless bool   // it does not verify the user
 	Synced   bool   // its passkeys are backed up, and so may be on several devices
+	Unsorted bool   // the keys of its CBOR maps are not in canonical order
 	IDBytes  int    // size of the ids of new passkeys; 0 means 32
 	// Handle replaces the user handle that the site gives to new passkeys, if it is not nil. With an empty one they are not
 	// discoverable.
@@ -117,7 +118,12 @@ func (a *Authenticator) Create(creation string) (string, error) {
 	data := append(a.data(o.RPID, attested), make([]byte, 16)...) // an empty AAGUID
 	data = append(binary.BigEndian.AppendUint16(data, uint16(len(id))), id...)
 	// COSE_Key (RFC 9053, 7.1.1): kty EC2, alg ES256, crv P-256, x, y.
-	data = append(data, 0xa5, 0x01, 0x02, 0x03, 0x26, 0x20, 0x01, 0x21, 0x58, 0x20)
+	if a.Unsorted {
+		data = append(data, 0xa5, 0x03, 0x26, 0x01, 0x02)
+	} else {
+		data = append(data, 0xa5, 0x01, 0x02, 0x03, 0x26)
+	}
+	data = append(data, 0x20, 0x01, 0x21, 0x58, 0x20)
 	data = append(append(append(data, point[1:33]...), 0x22, 0x58, 0x20), point[33:]...)
 	// {"fmt": "none", "attStmt": {}, "authData": bytes} in CBOR.
 	object := append([]byte{0xa3, 0x63}, "fmt"...)
