@@ -7,7 +7,7 @@ import (
 	"netbank/internal/commands"
 )
 
-// program is the grammar, under the name by which the compatibility guard reads it from every release.
+// program is the grammar, under the name by which the compatibility guard reads it.
 //
 //lint:ignore U1000 the guard adds the file that uses it
 type program = commands.Program

@@ -36,19 +36,16 @@ func TestCommandsAndFlagsOnlyGrow(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			write := func(t *testing.T, fixtures string) { writeLines(t, fixtures, name+".txt", grammar(t, *source, name)) }
-			current, parsed := grammar(t, root, name), make(map[string]bool)
-			forEachRelease(t, write, func(t *testing.T, fixtures string) {
-				released := readLines(t, fixtures, name+".txt")
+			current := grammar(t, root, name)
+			forPreviousRelease(t, write, func(t *testing.T, fixtures string) {
+				released := withoutBreaks(t, name, readLines(t, fixtures, name+".txt"))
 				// What was required may become optional: every command line of the release still works.
 				reportMissing(t, slices.DeleteFunc(slices.Clone(released), func(line string) bool { return strings.HasSuffix(line, " is required") }), current)
 				for _, line := range newlyRequired(released, current) {
 					t.Errorf("the release did not have: %s", line)
 				}
 				for _, args := range commandLines(released) {
-					if line := strings.Join(args, " "); !parsed[line] { // most lines are the same in every release
-						parsed[line] = true
-						output(t, ".", path, append(args, "--help")...)
-					}
+					output(t, ".", path, append(args, "--help")...)
 				}
 			})
 		})

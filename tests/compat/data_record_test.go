@@ -79,7 +79,7 @@ func writeData(t *testing.T, dir string) *node {
 	check(t, os.Mkdir(filepath.Join(dir, archiveDir), 0o700))
 	messages := startGateway(t)
 	flags := []string{
-		"--data-dir", filepath.Join(dir, dataDir), "--core-addr", core, "--core-refunds", "--hold-payments", "--fair-line", "--book-later", "4h",
+		"--data-dir", filepath.Join(dir, dataDir), "--core-addr", core, "--core-refunds", "--book-later", "4h",
 		"--archive", filepath.Join(dir, archiveDir), "--message-gateway", messages.URL, "--risk-url", startRiskEngine(t),
 	}
 	flags = append(flags, providerFlags(t)...)

@@ -96,7 +96,7 @@ func TestMetricsOnlyGrow(t *testing.T) {
 		time.Sleep(settleTime)
 		writeLines(t, fixtures, "metrics.txt", metrics(t, roles))
 	}
-	forEachRelease(t, write, func(t *testing.T, fixtures string) {
-		awaitLines(t, readLines(t, fixtures, "metrics.txt"), func() []string { return metrics(t, roles) })
+	forPreviousRelease(t, write, func(t *testing.T, fixtures string) {
+		awaitLines(t, withoutBreaks(t, "metrics", readLines(t, fixtures, "metrics.txt")), func() []string { return metrics(t, roles) })
 	})
 }

@@ -19,7 +19,7 @@ import (
 // documents. This test holds those documents to the released ones.
 func TestRoutesAndJSONFieldsOnlyGrow(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, recordOpenAPI, func(t *testing.T, fixtures string) {
+	forPreviousRelease(t, recordOpenAPI, func(t *testing.T, fixtures string) {
 		released, current := documents(t, unzip(t, fixtures, "openapi.zip")), documents(t, filepath.Join(root, "docs"))
 		for name, text := range released {
 			t.Run(name, func(t *testing.T) {
@@ -27,7 +27,7 @@ func TestRoutesAndJSONFieldsOnlyGrow(t *testing.T) {
 					t.Fatal("the document is gone")
 				}
 				before := contractOf(t, text.Data)
-				reportMissing(t, before, contractOf(t, current[name].Data).keeping(before))
+				reportMissing(t, withoutBreaks(t, name, before), contractOf(t, current[name].Data).keeping(before))
 			})
 		}
 	})

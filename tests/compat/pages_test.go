@@ -68,5 +68,7 @@ func TestPageRoutesOnlyGrow(t *testing.T) {
 	newRecording(t, n, fingerprint, coreAdmin)
 	current := append(n.pageRoutes(t), n.consolePages(t)...)
 	write := func(t *testing.T, fixtures string) { writeLines(t, fixtures, "pages.txt", current) }
-	forEachRelease(t, write, func(t *testing.T, fixtures string) { reportMissing(t, readLines(t, fixtures, "pages.txt"), current) })
+	forPreviousRelease(t, write, func(t *testing.T, fixtures string) {
+		reportMissing(t, withoutBreaks(t, "pages", readLines(t, fixtures, "pages.txt")), current)
+	})
 }

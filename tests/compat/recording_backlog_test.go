@@ -5,8 +5,7 @@ package compat
 import (
 	"fmt"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // accept has a customer confirm a payment with a bookBy, which stays in the backlog while another payment has the only seat.
@@ -14,7 +13,7 @@ func (r *recording) accept(username string) {
 	r.t.Helper()
 	order := r.order(time.Hour)
 	order.BookBy = time.Now().Add(3 * time.Hour)
-	created, err := r.partner.Create(order, uuid.NewString())
+	created, err := r.partner.Create(order, uuid.New().String())
 	check(r.t, err)
 	c := r.customer(r.t, username)
 	go func() { _, _ = c.Pay(created.Link, false) }()

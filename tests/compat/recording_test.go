@@ -14,8 +14,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"netbank/bench/flow"
 	"netbank/cluster/journal"
@@ -152,7 +151,7 @@ func (r *recording) order(expiresIn time.Duration) *flow.Order {
 }
 
 func (r *recording) create(expiresIn time.Duration) flow.Created {
-	created, err := r.partner.Create(r.order(expiresIn), uuid.NewString())
+	created, err := r.partner.Create(r.order(expiresIn), uuid.New().String())
 	check(r.t, err)
 	return created
 }
@@ -206,7 +205,7 @@ func (r *recording) createMandate() flow.Mandate {
 		CreditorAccount: fmt.Sprintf("62284800000000%05d", r.orders), CreditorName: fmt.Sprintf("商店 %d", r.orders),
 		ValidTo: time.Now().AddDate(1, 0, r.orders).Format(time.DateOnly), Currency: "CNY", DebitMax: fmt.Sprintf("%d.00", 200+r.orders),
 		Limits: []flow.Limit{{Period: "day", Amount: "500.00"}, {Period: "month", Alignment: "consent", Amount: "3000.00"}},
-	}, uuid.NewString())
+	}, uuid.New().String())
 	check(r.t, err)
 	r.index.Operator, r.index.Partner = append(r.index.Operator, "mandates/"+m.MandateID), append(r.index.Partner, "mandates/"+m.MandateID)
 	return m
@@ -261,7 +260,7 @@ func (r *recording) planSale(name string, activation ...string) {
 		c, err := r.partner.Announce(&flow.Notice{
 			Name: fmt.Sprintf("双11 %d", r.orders), Start: start, End: start.Add(2 * time.Hour), MandateShare: 1,
 			Expected: []flow.Step{{TPS: 2000}, {From: start.Add(time.Hour), TPS: r.orders}},
-		}, uuid.NewString())
+		}, uuid.New().String())
 		check(r.t, err)
 		return c.CampaignID
 	}

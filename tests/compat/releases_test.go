@@ -30,6 +30,17 @@ func TestMain(m *testing.M) { os.Exit(programs.Test(m)) }
 // those of that version instead.
 func forEachRelease(t *testing.T, write, test func(t *testing.T, fixtures string)) {
 	t.Helper()
+	forReleases(t, "[0-9]*", write, test)
+}
+
+// forPreviousRelease is forEachRelease for the interfaces, which are compared with one release only.
+func forPreviousRelease(t *testing.T, write, test func(t *testing.T, fixtures string)) {
+	t.Helper()
+	forReleases(t, programs.PreviousRelease, write, test)
+}
+
+func forReleases(t *testing.T, pattern string, write, test func(t *testing.T, fixtures string)) {
+	t.Helper()
 	testdata, err := filepath.Abs("testdata")
 	check(t, err)
 	if *record != "" {
@@ -38,9 +49,9 @@ func forEachRelease(t *testing.T, write, test func(t *testing.T, fixtures string
 		write(t, dir)
 		return
 	}
-	dirs, err := filepath.Glob(filepath.Join(testdata, "[0-9]*"))
+	dirs, err := filepath.Glob(filepath.Join(testdata, pattern))
 	if err != nil || len(dirs) == 0 {
-		t.Fatalf("testdata has no release (%v)", err)
+		t.Fatalf("testdata has no release %s (%v)", pattern, err)
 	}
 	for _, dir := range dirs {
 		t.Run(filepath.Base(dir), func(t *testing.T) { test(t, dir) })

@@ -4,60 +4,40 @@ package system
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"netbank/bench/flow"
 	"netbank/bench/ports"
+	"netbank/cluster/journal"
+	"netbank/cluster/replica"
 	"netbank/frontend/ops"
 	"netbank/internal/banktest"
 	"netbank/tests/programs"
 )
 
-// withoutMandates is the release that knows neither mandates nor refunds.
-const withoutMandates = "0.1.0"
+// previousFlags are the settings that docs/upgrade.md has operators turn on before the upgrade.
+var previousFlags = []string{"--hold-payments", "--confirm-freeze", "--prefix-cookies", "--fair-line", "--core-seats-auto"}
 
-// withoutFairLine are the releases that lack the flag --fair-line.
-var withoutFairLine = []string{"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"}
-
-// upgradeFrom names an environment variable with the releases to start from, as make sets it. Without it, all are taken.
-const upgradeFrom = "NETBANK_UPGRADE_FROM"
-
-// upgrade is a cluster of the product itself, whose nodes run either a release or the present version.
+// upgrade is a cluster of the product itself, whose nodes run either the previous release or the present version.
 type upgrade struct {
 	*testCluster
-	release  string
-	old      string // the release's program
-	partners string // the demo's partners with their largest debits, which 0.1.0 does not know
+	old string // the release's program
 }
 
-// newUpgrade makes the test parallel, and starts three coordinators and a worker of a release.
-func newUpgrade(t *testing.T, release string) *upgrade {
+// newUpgrade makes the test parallel, and starts three coordinators and a worker of the previous release.
+func newUpgrade(t *testing.T) *upgrade {
 	t.Helper()
-	if chosen := strings.Fields(os.Getenv(upgradeFrom)); len(chosen) > 0 && !slices.Contains(chosen, release) {
-		t.Skipf("%s names only %v; `make test-long` also upgrades from %s", upgradeFrom, chosen, release)
-	}
-	old := programs.Released(t, release) // first, because compiling would starve the nodes of parallel tests
+	old := programs.Previous(t) // first, because compiling would starve the nodes of parallel tests
 	t.Parallel()
-	u := &upgrade{testCluster: prepareCluster(t, 400), release: release, old: old}
-	u.Dev.PasswordHash = "standard"                                    // the product takes no other
-	if slices.Contains([]string{"0.1.0", "0.2.0", "0.3.0"}, release) { // they lack flags that init sets now
-		u.Dev.Archive = ""
-		u.Dev.HoldPayments = false
-		u.SetSeats(64)
-	}
+	u := &upgrade{testCluster: prepareCluster(t, 400), old: old}
+	u.Dev.PasswordHash = "standard" // the product takes no other
 	u.OpenGateway()
 	u.StartCore()
 	for _, n := range u.addFounders() {
@@ -65,9 +45,6 @@ func newUpgrade(t *testing.T, release string) *upgrade {
 	}
 	u.awaitReady(u.nodes...)
 	u.Node = u.leader().process
-	if release == withoutMandates {
-		u.seedWithoutDebits()
-	}
 	u.use()
 	worker := u.invite("worker", ops.RoleWorker, 1, ports.ForTest(t, 3).Addrs)
 	u.run(old, worker)
@@ -84,59 +61,65 @@ func (u *upgrade) run(program string, n *testNode) {
 		at := slices.Index(args, labOnly)
 		args = slices.Delete(args, at, at+2)
 	}
-	if program == u.old && slices.Contains(withoutFairLine, u.release) {
-		args = slices.DeleteFunc(args, func(arg string) bool { return arg == "--fair-line" })
-	}
-	if program == u.old && u.release == withoutMandates {
-		args = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--core-refunds") })
+	if program == u.old {
+		args = append(args, previousFlags...)
 	}
 	n.process = start(u.T, program, u.LogFile(n.Name), args...)
 }
 
 func (u *upgrade) restart(program string, n *testNode) {
 	u.T.Helper()
-	code := n.Stop(u.T)
-	// On a busy machine the hashing process of 0.1.0 starves, and a sign-in then outlasts the node's shutdown.
-	starved := u.release == withoutMandates && program != u.old && strings.Contains(n.Tail(), "still had requests under way")
-	if code != 0 && !starved {
+	if code := n.Stop(u.T); code != 0 {
 		u.T.Fatalf("%s ended with %d\n%s", n.Name, code, n.Tail())
 	}
 	u.run(program, n)
 }
 
-// seedWithoutDebits imports the demo through a proxy that keeps the partners' new fields back.
-func (u *upgrade) seedWithoutDebits() {
-	u.T.Helper()
-	leader := &url.URL{Scheme: "http", Host: u.leader().Operator}
-	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		if r.SetURL(leader); r.In.URL.Path != "/api/v1/partners" {
-			return
-		}
-		text, _ := io.ReadAll(r.In.Body)
-		u.partners = string(text)
-		var lines strings.Builder
-		for line := range strings.Lines(u.partners) {
-			var p ops.Partner
-			_ = json.Unmarshal([]byte(line), &p) // the node refuses an empty partner
-			p.DebitMax, p.DebitsPerSecond = nil, 0
-			_ = json.NewEncoder(&lines).Encode(p)
-		}
-		r.Out.Body, r.Out.ContentLength = io.NopCloser(strings.NewReader(lines.String())), int64(lines.Len())
-	}})
-	defer proxy.Close()
-	dev := u.Dev
-	dev.OperatorAddr = proxy.Listener.Addr().String()
-	must(u.T, dev.Seed(u.T.Context()))
+// state identifies what a coordinator has made of the log up to an entry.
+type state struct {
+	node         journal.NodeID
+	index        uint64
+	live, stored [32]byte
 }
 
-// awaitUpgrade waits until the status of a node names exactly these nodes.
-func (u *upgrade) awaitUpgrade(at func() *testNode, want ops.Upgrade) {
+// stateOf reads a coordinator's own backup.
+func (u *upgrade) stateOf(n *testNode) (s state, _ error) {
+	r, err := http.NewRequestWithContext(u.T.Context(), http.MethodGet, "http://"+n.Operator+"/api/v1/backup", nil)
+	if err != nil {
+		return s, err
+	}
+	r.Header.Set("Authorization", "Bearer "+u.Token)
+	answer, err := u.HTTP.Do(r)
+	if err != nil {
+		return s, err
+	}
+	defer answer.Body.Close()
+	var storeErr error
+	inspect := func(m *journal.Machine) {
+		s.live = m.Digest()
+		s.stored, storeErr = m.StoreDigest()
+	}
+	noEntries := func(func(replica.LogEntry, error) bool) {}
+	replayed, err := replica.Replay(u.T.Context(), replica.ReplayConfig{Scratch: u.T.TempDir(), Inspect: inspect}, answer.Body, noEntries, io.Discard)
+	s.node, s.index = replayed.Header.Node, replayed.Header.Index
+	return s, errors.Join(err, storeErr)
+}
+
+// mustAgree compares the states of two coordinators after the same entry.
+func (u *upgrade) mustAgree(one, other *testNode) {
 	u.T.Helper()
-	u.Await(fmt.Sprintf("a status with %+v", want), func() bool {
-		s := ops.Status{Upgrade: &ops.Upgrade{}}
-		err := u.call(at(), http.MethodGet, "/api/v1/status", nil, &s)
-		return err == nil && slices.Equal(s.Upgrade.Old, want.Old) && slices.Equal(s.Upgrade.Refused, want.Refused)
+	var first, second state
+	u.Await("backups that end with the same entry", func() bool {
+		var errs [2]error
+		var backups sync.WaitGroup
+		backups.Go(func() { first, errs[0] = u.stateOf(one) })
+		second, errs[1] = u.stateOf(other)
+		backups.Wait()
+		return errors.Join(errs[:]...) == nil && first.index == second.index
 	})
+	if first.node == second.node || first.live != second.live || first.stored != second.stored {
+		u.T.Errorf("%s has the state %x, and %s has %x", one.Name, first, other.Name, second)
+	}
 }
 
 func (u *upgrade) handOver(to *testNode) {
@@ -153,8 +136,8 @@ func (u *upgrade) roles() (leader *testNode, followers []*testNode, worker *test
 }
 
 // keepDebiting debits one minor unit after another under a mandate, and repeats each request until its outcome is final.
-// The function that it returns waits for the last outcome, and returns how many debits were settled.
-func (u *upgrade) keepDebiting(mandate string) (stop func() int64) {
+// The function that it returns waits for the last outcome, and fails the test if no debit was settled.
+func (u *upgrade) keepDebiting(mandate, keyPrefix string) (stop func()) {
 	ctx, cancel := context.WithCancel(u.T.Context())
 	var settled int64
 	var debits sync.WaitGroup
@@ -163,7 +146,7 @@ func (u *upgrade) keepDebiting(mandate string) (stop func() int64) {
 			var a flow.Express
 			for limit := time.Now().Add(upWait); !a.Final(); time.Sleep(pollPause) {
 				var err error
-				if a, err = u.request(u.Partner, transfer{parent: mandate, key: fmt.Sprint("load-", n), minor: 1}); time.Now().After(limit) {
+				if a, err = u.request(u.Partner, transfer{parent: mandate, key: fmt.Sprint(keyPrefix, n), minor: 1}); time.Now().After(limit) {
 					u.T.Errorf("debit %d has no outcome within %v: %+v (%v)", n, upWait, a, err)
 					return
 				}
@@ -173,30 +156,21 @@ func (u *upgrade) keepDebiting(mandate string) (stop func() int64) {
 			}
 		}
 	})
-	stop = func() int64 {
+	end := func() {
 		cancel()
 		debits.Wait()
-		return settled
 	}
-	u.T.Cleanup(func() { stop() })
-	return stop
-}
-
-func TestUpgrade_MandatesWorkAtEveryStep(t *testing.T) {
-	t.Parallel()
-	fixtures, err := filepath.Glob("../compat/testdata/[0-9]*")
-	if err != nil || len(fixtures) == 0 {
-		t.Fatalf("no release has fixtures (%v)", err)
-	}
-	for _, dir := range fixtures {
-		if release := filepath.Base(dir); release != withoutMandates {
-			t.Run(release, func(t *testing.T) { upgradeWithMandates(t, release) })
+	u.T.Cleanup(end)
+	return func() {
+		end()
+		if settled == 0 {
+			u.T.Error("no debit in the background was settled")
 		}
 	}
 }
 
-func upgradeWithMandates(t *testing.T, release string) {
-	u := newUpgrade(t, release)
+func TestUpgrade_MandatesWorkAtEveryStep(t *testing.T) {
+	u := newUpgrade(t)
 	first, others, worker := u.roles()
 	mandate, payer := u.link("mandate")
 	awaiting, err := u.Partner.CreateMandate(banktest.Terms(), "awaiting")
@@ -230,7 +204,7 @@ func upgradeWithMandates(t *testing.T, release string) {
 		works()
 	}
 	works()
-	stop := u.keepDebiting(mandate)
+	stop := u.keepDebiting(mandate, "mixed")
 
 	upgrades(others[0])   // it follows an old leader
 	u.handOver(others[0]) // it leads old coordinators and an old worker
@@ -239,11 +213,11 @@ func upgradeWithMandates(t *testing.T, release string) {
 	upgrades(others[1])
 	u.handOver(first) // an old leader leads new nodes, and is then upgraded as the leader
 	works()
+	stop()
+	u.mustAgree(first, others[0])
+	stop = u.keepDebiting(mandate, "last")
 	upgrades(first)
-	u.awaitUpgrade(u.leader, ops.Upgrade{})
-	if stop() == 0 {
-		t.Error("no debit in the background was settled")
-	}
+	stop()
 
 	u.CloseIdleConnections()
 	if told, err := payer.Consent(awaiting.Link); err != nil || told != flow.ToldSettled {
@@ -255,76 +229,4 @@ func upgradeWithMandates(t *testing.T, release string) {
 	if report := u.audit(); report.Refunds != steps-1 {
 		t.Errorf("%d refunds are settled, want %d", report.Refunds, steps-1)
 	}
-}
-
-func TestUpgrade_MandatesBeginWhenTheLastNodeIsNew(t *testing.T) {
-	u := newUpgrade(t, withoutMandates)
-	first, others, worker := u.roles()
-	number := func(nodes ...*testNode) (all []uint32) {
-		for _, n := range nodes {
-			all = append(all, u.number(n))
-		}
-		return slices.Sorted(slices.Values(all))
-	}
-	paid, _ := u.paysFor(1, flow.ToldSettled)
-	l := u.startLoad(3)
-	upgrades := func(n *testNode) {
-		t.Helper()
-		u.restart(programs.Bank, n)
-		u.awaitReady(n)
-		u.progress(l, 3)
-	}
-	isOff := func(at *testNode) {
-		t.Helper()
-		p := u.partnerAt(at)
-		if m, err := p.CreateMandate(banktest.Terms(), "mandate"); !unavailableFor("upgrading", err) {
-			t.Fatalf("%s answers a mandate with %+v (%v)", at.Name, m, err)
-		}
-		u.refusesFor("upgrading", debitOf(p, paid.PaymentID, "1.00", "debit"), refundOf(p, paid.PaymentID, "1.00", "refund"))
-	}
-
-	upgrades(others[0]) // it follows an old leader
-	u.awaitUpgrade(func() *testNode { return others[0] }, ops.Upgrade{Old: number(first)})
-	isOff(others[0])
-	err := u.call(others[0], http.MethodPost, "/api/v1/cluster/lead", ops.LeadRequest{Reason: "cannot be forwarded"}, &ops.Change{})
-	if !strings.Contains(fmt.Sprint(err), "ask with --operator http://"+first.Operator) {
-		t.Errorf("a follower of an old leader answers: %v", err)
-	}
-	u.handOver(others[0]) // it leads old coordinators
-	u.awaitUpgrade(u.leader, ops.Upgrade{Old: number(first, others[1], worker)})
-	isOff(others[0])
-	upgrades(others[1])
-	isOff(others[1])
-	upgrades(first)
-	u.handOver(first) // the old worker loses its leader for a moment, and still counts
-	isOff(first)
-	u.awaitUpgrade(u.leader, ops.Upgrade{Old: number(worker)})
-	u.Operate(0, []string{"status"}, fmt.Sprint("Still old: node ", u.number(worker)))
-	u.Operate(1, []string{"retention", "set", "--receipt-days", "400", "--reason", "too early", "--yes"}, "upgrade netbank on all nodes")
-	upgrades(worker)
-	u.awaitUpgrade(u.leader, ops.Upgrade{})
-	l.finish()
-
-	// The keys are those of the refused calls, which have stored nothing.
-	u.CloseIdleConnections()
-	u.Operate(0, []string{"partners", "import", u.saved(u.partners)})
-	mandate, _ := u.link("mandate")
-	atWorker := u.partnerAt(worker)
-	u.ends("ACSC", refundOf(atWorker, u.ends("ACSC", debitOf(atWorker, mandate, "100.00", "debit")), "60.00", "refund"))
-	u.ends("ACSC", refundOf(u.Partner, paid.PaymentID, "12.34", "refund"))
-
-	refused := ops.Upgrade{Refused: number(worker)}
-	u.restart(u.old, worker)
-	u.awaitUpgrade(u.leader, refused)
-	u.Operate(0, []string{"status"}, fmt.Sprint("their version is too old for this bank: node ", refused.Refused[0]))
-	u.Operate(0, []string{"cluster", "status"}, "is a worker that is refused")
-	if u.Answers(worker.ReadyURL()) {
-		t.Error("the old worker is ready")
-	}
-	worker.Kill()
-	u.run(programs.Bank, worker)
-	u.awaitReady(worker)
-	u.awaitUpgrade(u.leader, ops.Upgrade{})
-	u.Node = u.leader().process
-	u.audit()
 }

@@ -1,0 +1,27 @@
+//go:build compat
+
+package compat
+
+import (
+	"regexp"
+	"slices"
+	"testing"
+)
+
+// intendedBreaks has, for each interface, patterns of the previous release's lines that may be gone or changed. Each has its
+// upgrade step in the changelog. Stored data has no such list.
+var intendedBreaks = map[string][]string{}
+
+// withoutBreaks returns the lines of an interface that must still hold.
+func withoutBreaks(t *testing.T, name string, released []string) []string {
+	t.Helper()
+	kept := slices.Clone(released)
+	for _, pattern := range intendedBreaks[name] {
+		broken := regexp.MustCompile(pattern).MatchString
+		if !slices.ContainsFunc(released, broken) {
+			t.Errorf("the release's %s has nothing that matches %q; remove it from intendedBreaks", name, pattern)
+		}
+		kept = slices.DeleteFunc(kept, broken)
+	}
+	return kept
+}
