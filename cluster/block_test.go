@@ -1,13 +1,11 @@
 package cluster
 
 import (
-	"net"
 	"testing"
 	"time"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
-	"netbank/cluster/stream"
 )
 
 // blocks blocks a customer's online access at a node, and returns the verdict.
@@ -44,28 +42,6 @@ func TestOutMeansOut_BlockedCustomerPaysAtNoNode(t *testing.T) {
 		}
 		if got := r.confirmAt(firstWorker, other); got.Payment.State != journal.StateSettled {
 			t.Errorf("another customer: %+v", got)
-		}
-	})
-}
-
-// A coordinator of the version before would stop at the command, and payments with it.
-func TestUpgrade_NobodyIsBlockedBeforeAllCoordinatorsKnowHow(t *testing.T) {
-	withCluster(t, func(t *testing.T, r *testCluster) {
-		near, far := net.Pipe()
-		r.served.Go(func() { _ = r.nodes[0].Serve(far, 50) })
-		var traffic stream.Traffic
-		link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: 1, Role: stream.Coordinator, Journal: journal.VersionRestored}, &traffic)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := r.blocks(1, 1); got != journal.BadCommand {
-			t.Errorf("with a coordinator of the version before: %v", got)
-		}
-		link.Close(nil)
-		link.Wait()
-		time.Sleep(15 * time.Second)
-		if got := r.blocks(1, 1); got != journal.Done {
-			t.Errorf("with new coordinators only: %v", got)
 		}
 	})
 }

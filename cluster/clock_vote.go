@@ -8,7 +8,6 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/replica"
-	"netbank/cluster/stream"
 )
 
 const (
@@ -109,7 +108,7 @@ func (n *Node) collectClocks(earliest int64) clockVote {
 	for left := voters; left > 0 && !vote.agreed(); left-- {
 		select {
 		case wall := <-answers:
-			if wall > 0 && wall >= earliest {
+			if wall >= earliest {
 				vote.bases = append(vote.bases, wall-n.clock.reading())
 				slices.Sort(vote.bases)
 			}
@@ -123,7 +122,7 @@ func (n *Node) collectClocks(earliest int64) clockVote {
 	return vote
 }
 
-// askClock tries until a coordinator tells its wall clock, in ms. The answer is 0 if its version does not tell.
+// askClock tries until a coordinator tells its wall clock, in ms.
 func (n *Node) askClock(ctx context.Context, node journal.NodeID, answers chan<- int64) {
 	for pause := leaderPollEvery; ctx.Err() == nil; pause = min(2*pause, dialBackoffMax) {
 		if wall, err := n.readClock(ctx, node); err == nil {
@@ -136,7 +135,7 @@ func (n *Node) askClock(ctx context.Context, node journal.NodeID, answers chan<-
 	}
 }
 
-// readClock uses the handshake for lookups, which coordinators of all versions answer without a leader.
+// readClock uses the handshake for lookups, which coordinators answer without a leader.
 func (n *Node) readClock(ctx context.Context, node journal.NodeID) (int64, error) {
 	conn, err := n.cfg.Dial(ctx, node)
 	if err != nil {
@@ -146,7 +145,7 @@ func (n *Node) readClock(ctx context.Context, node journal.NodeID) (int64, error
 	defer stop()
 	who := n.identity()
 	who.Reads = true
-	link, welcomed, err := stream.Knock(conn, who, &n.traffic)
+	link, welcomed, err := n.knock(conn, node, who)
 	if err != nil {
 		return 0, err
 	}

@@ -254,6 +254,9 @@ type Config struct {
 	Registerer prometheus.Registerer
 	// Logger; nil means that nothing is logged.
 	Logger *slog.Logger
+
+	// previousVersion is journal.VersionPreviousRelease. Tests lower it, because a release need not bring a new version.
+	previousVersion uint32
 }
 
 func (c Config) withDefaults() Config {
@@ -262,6 +265,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.SendBy == 0 {
 		c.SendBy = min(SendByDefault, c.CoreLimit)
+	}
+	if c.previousVersion == 0 {
+		c.previousVersion = journal.VersionPreviousRelease
 	}
 	if c.Role == 0 {
 		c.Role = stream.Coordinator

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"errors"
-	"net"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,7 +11,6 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
-	"netbank/cluster/stream"
 )
 
 const debitMinor = 10_00
@@ -296,46 +294,6 @@ func TestMandate_TheLeaderRecordsItsExpiry(t *testing.T) {
 			time.Sleep(time.Minute + time.Second)
 			if m, _, _ := r.node.Mandate(mandate); m.Status != want {
 				t.Errorf("the mandate is %v, want %v", m.Status, want)
-			}
-		}
-	})
-}
-
-func TestUpgrade_MandatesWaitForAllWorkers_AndThenAnOldOneIsRefused(t *testing.T) {
-	withCluster(t, func(t *testing.T, r *testCluster) {
-		knock := func(reads bool) (*stream.Link, error) {
-			near, far := net.Pipe()
-			r.served.Go(func() { _ = r.nodes[0].Serve(far, 50) })
-			who := stream.Identity{Node: 50, Incarnation: 1, Role: stream.Worker, Journal: journal.VersionDiffers, Reads: reads}
-			link, _, err := stream.Knock(near, who, new(stream.Traffic))
-			return link, err
-		}
-		link, err := knock(false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		f := func(want journal.Verdict) {
-			t.Helper()
-			for _, n := range r.nodes {
-				expect(t, n, debit(journal.MandateID{1}, "a"), want, journal.StateNone)
-				if got, err := n.Submit(revocation(journal.MandateID{1}), time.Now().Add(time.Second)); err != nil || got.Verdict != want {
-					t.Errorf("a revocation got %v, %v; want %v", got.Verdict, err, want)
-				}
-			}
-		}
-		f(journal.NotUpgraded)
-		link.Close(nil)
-		link.Wait()
-		time.Sleep(time.Second)
-		f(journal.NotUpgraded) // it may only be reconnecting
-		if old := r.nodes[0].Upgrade().Old; len(old) != 1 || old[0] != 50 {
-			t.Errorf("the leader names %v as old", old)
-		}
-		time.Sleep(r.nodes[0].cfg.sessionTTL())
-		f(journal.NotFound)
-		for _, reads := range []bool{false, true} {
-			if _, err := knock(reads); err == nil || !strings.Contains(err.Error(), "upgrade the worker") {
-				t.Errorf("the old worker got %v", err)
 			}
 		}
 	})

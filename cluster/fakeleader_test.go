@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,6 +25,7 @@ type fakeLeader struct {
 	calls    chan *wire.Call
 	messages chan *wire.Message // everything except calls and heartbeats
 	term     uint64
+	version  atomic.Uint32 // the newest of the journal that it claims to know
 	asks     sync.WaitGroup
 	ends     sync.WaitGroup
 }
@@ -33,6 +35,7 @@ func withFakeLeader(t *testing.T, f func(t *testing.T, p *fakeLeader)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newTestNode(t)
 		p := &fakeLeader{t: t, r: r, links: make(chan *stream.Link, 8), calls: make(chan *wire.Call, 64), messages: make(chan *wire.Message, 64), term: 5}
+		p.version.Store(journal.VersionNewest)
 		r.cfg.Leader = func() (journal.NodeID, uint64) { return 9, p.term }
 		r.cfg.Dial = func(context.Context, journal.NodeID) (net.Conn, error) {
 			near, far := net.Pipe()
@@ -57,7 +60,7 @@ func (p *fakeLeader) serve(conn net.Conn) {
 	link.Beat(func() *wire.Message {
 		return &wire.Message{Body: &wire.Message_Heartbeat{Heartbeat: &wire.Heartbeat{Term: p.term}}}
 	})
-	link.Welcome(stream.Welcomed{Term: p.term, Levels: make([]uint64, gate.Classes)})
+	link.Welcome(stream.Welcomed{Term: p.term, Levels: make([]uint64, gate.Classes), Journal: p.version.Load()})
 	p.links <- link
 	for {
 		all, err := link.Read()

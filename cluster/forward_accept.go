@@ -16,6 +16,11 @@ func (n *Node) Serve(conn net.Conn, node journal.NodeID) error {
 	if err != nil {
 		return err
 	}
+	if err := n.AdmitVersion(node, peer.Journal); err != nil {
+		link.Turn(0, 0, err.Error())
+		link.Wait()
+		return err
+	}
 	if peer.Reads {
 		return n.serveReads(link, peer)
 	}

@@ -57,7 +57,7 @@ func (l *leader) leaderConnected(link *stream.Link, w stream.Welcomed) {
 	}
 	l.disconnectLeader(errOtherTerm)
 	raise(&l.n.highestTerm, w.Term)
-	l.forwarder.link, l.forwarder.term, l.forwarder.batchVersion = link, w.Term, max(w.Journal, journal.Version)
+	l.forwarder.link, l.forwarder.term, l.forwarder.batchVersion = link, w.Term, w.Journal
 	l.n.linkTerm.Store(w.Term)
 	l.n.metrics.streams.Inc()
 	l.adoptShedding(w.Levels)
@@ -121,7 +121,7 @@ func (l *leader) forward(c *call) {
 		return
 	}
 	if c.cmd != nil && journal.KindSince(c.cmd) > l.forwarder.batchVersion {
-		c.result.Verdict = journal.VerdictBeforeUpgrade(c.cmd) // a leader that is still to be upgraded would stop, or carry out a part of it
+		c.result.Verdict = journal.NotUpgraded // a leader that is still to be upgraded would stop, or carry out a part of it
 		c.finish()
 		l.abandon(c)
 		return

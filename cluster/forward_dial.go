@@ -53,7 +53,7 @@ func (n *Node) followLeader(node journal.NodeID) error {
 	if err != nil {
 		return err
 	}
-	link, welcomed, err := stream.Knock(conn, n.identity(), &n.traffic)
+	link, welcomed, err := n.knock(conn, node, n.identity())
 	if err != nil {
 		return err
 	}
@@ -63,8 +63,10 @@ func (n *Node) followLeader(node journal.NodeID) error {
 	n.inbox.do(func(l *leader) {
 		l.peerVersions[node] = welcomed.Journal
 		l.leaderConnected(link, welcomed)
-		if n.oldNodes.await(); welcomed.Journal < journal.VersionMandates {
+		if welcomed.Journal < journal.VersionNewest {
 			n.oldNodes.await(node)
+		} else {
+			n.oldNodes.await()
 		}
 	})
 	watching := make(chan struct{})

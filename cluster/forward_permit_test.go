@@ -193,7 +193,7 @@ func TestRule2_PermitIsNotValidLongerThanTheLeaderCounts(t *testing.T) {
 		near, far := net.Pipe()
 		r.served.Go(func() { _ = r.nodes[0].Serve(far, 50) })
 		var traffic stream.Traffic
-		link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: 1}, &traffic)
+		link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: 1, Journal: journal.VersionNewest}, &traffic)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -45,7 +45,7 @@ type followerSession struct {
 	report         []byte               // its status report; nil if nothing yet
 	clockOff       *time.Duration       // how far its clock is ahead of the journal's time; nil if it does not know
 
-	lastBeat atomic.Pointer[transit] // nil if its version does not date heartbeats. The link's writer reads it, too
+	lastBeat atomic.Pointer[transit] // nil before the first heartbeat. The link's writer reads it, too
 }
 
 // remoteCall is the additional state of a call that a follower has forwarded.
@@ -65,9 +65,6 @@ type remoteCall struct {
 func (l *leader) acceptFollower(link *stream.Link, peer stream.Identity) (*followerSession, error) {
 	if l.phase != ready || l.closing || peer.HighestTerm > l.term {
 		return nil, errNotLeading
-	}
-	if err := l.n.refusesWorker(peer); err != nil {
-		return nil, err
 	}
 	fs := l.sessions[peer.Node]
 	if fs != nil && fs.peer.Incarnation != peer.Incarnation {
@@ -494,8 +491,8 @@ func (l *leader) allReported() bool {
 // been disconnected for too long.
 func (l *leader) checkSessions() {
 	for _, fs := range l.sessions {
-		if fs.link != nil { // without a stream, the worker may run another version by now
-			if err := l.n.refusesWorker(fs.peer); err != nil { // it came while the first new entry was being committed
+		if fs.link != nil { // without a stream, the node may run another version by now
+			if err := l.n.AdmitVersion(fs.peer.Node, fs.peer.Journal); err != nil { // it came while the first new entry was being committed
 				l.disconnectFollower(fs, err)
 			}
 		}

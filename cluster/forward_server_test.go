@@ -102,7 +102,7 @@ func TestEverythingIsBounded_ConnectedNodesAndTheirCalls(t *testing.T) {
 		time.Sleep(20 * time.Second) // calls that never arrived are forgotten
 		go func() { served <- r.nodes[0].Serve(far, 50) }()
 		var traffic stream.Traffic
-		link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: 1}, &traffic)
+		link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: 1, Journal: journal.VersionNewest}, &traffic)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -191,7 +191,7 @@ func TestRestoredBankPaysWhileAWorkerFromBeforeTheRestoreRuns(t *testing.T) {
 			served := make(chan error, 1)
 			go func() { served <- to.Serve(far, 50) }()
 			var traffic stream.Traffic
-			if _, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: 1, HighestTerm: 1000}, &traffic); !errors.Is(err, stream.ErrElsewhere) {
+			if _, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: 1, HighestTerm: 1000, Journal: journal.VersionNewest}, &traffic); !errors.Is(err, stream.ErrElsewhere) {
 				t.Errorf("the worker got the answer %v", err)
 			}
 			<-served

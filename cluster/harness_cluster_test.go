@@ -325,6 +325,7 @@ func (r *testCluster) bootNode(i int) {
 	cfg.Drift = r.walls[i].drift
 	cfg.FairLine = r.testNode.cfg.FairLine
 	cfg.BookLater = r.testNode.cfg.BookLater
+	cfg.previousVersion = r.testNode.cfg.previousVersion
 	member.handOver = func(to journal.NodeID) { r.elect(int(to) - 1) }
 	cfg.Leader = func() (journal.NodeID, uint64) {
 		if r.leaderUnknown[i].Load() || dead.Load() {

@@ -78,10 +78,9 @@ type leader struct {
 	policy          policyVersions
 	adopted         Policy                    // the policy that the gate applies
 	linePausedUntil journal.Millis            // until when the line stands still because of that policy
-	version         uint32                    // newest version of a batch that all coordinators understand; see negotiateVersion
+	version         uint32                    // newest version of a batch that all nodes know; see negotiateVersion
 	peerVersions    map[journal.NodeID]uint32 // the newest version that each other coordinator understands, as it said last
 	earlierWorkers  []journal.NodeID          // those that were members when this leadership began
-	manyCustomers   bool                      // there are nearly as many customers as versions before journal.VersionCustomers accept
 	breaker         circuitBreaker            // of this node's own connection
 	allCutOff       bool                      // no node can reach the core
 	coreBackAt      gate.Time                 // when allCutOff last ended
@@ -202,7 +201,7 @@ func (l *leader) dispatch(c *call) {
 		return
 	}
 	if c.cmd != nil && journal.KindSince(c.cmd) > l.version && c.stage.CompareAndSwap(pending, offered) {
-		c.result.Verdict = journal.VerdictBeforeUpgrade(c.cmd) // a coordinator that is still to be upgraded would stop
+		c.result.Verdict = journal.NotUpgraded // a coordinator that is still to be upgraded would stop
 		c.finish()
 		return
 	}

@@ -191,9 +191,9 @@ func (l *leader) mayBook() bool {
 	return canSend && (stop == BacklogMoves || stop == BacklogCore)
 }
 
-// bookLater returns Config.BookLater once all nodes know the backlog.
+// bookLater returns Config.BookLater, which counts only with the waiting room.
 func (l *leader) bookLater() time.Duration {
-	if l.version < journal.VersionBacklog || !l.n.cfg.Line {
+	if !l.n.cfg.Line {
 		return 0
 	}
 	return l.n.cfg.BookLater

@@ -75,7 +75,7 @@ func (n *Node) guardBacklog(term uint64) bool {
 		return true
 	}
 	restarted := checkBacklogCall(command.BacklogCheck_BACKLOG_CHECK_RESTARTED).cmd
-	entry, _ := (&journal.Batch{Version: journal.VersionBacklog, Term: term, Commands: []*journal.Command{restarted}}).MarshalVT() // it cannot fail
+	entry, _ := (&journal.Batch{Version: n.versionInUse(), Term: term, Commands: []*journal.Command{restarted}}).MarshalVT() // it cannot fail
 	out, err := n.log.Propose(entry).Wait()
 	if err != nil {
 		return false

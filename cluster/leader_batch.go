@@ -15,10 +15,6 @@ import (
 // entryHead is the largest size of version, term, stamp and clock offset in an entry.
 const entryHead = 3*(1+binary.MaxVarintLen64) + 2 + binary.MaxVarintLen64
 
-// customersV5Margin is how many customers may still be added in entries that earlier versions understand when the
-// leader begins to write newer ones. It is more than an import adds between two calls of negotiateVersion.
-const customersV5Margin = 1 << 20
-
 // commandBytesMax is the largest size of one command, including its tag and length.
 const commandBytesMax = replica.EntryBytesMax - entryHead
 
@@ -128,15 +124,8 @@ func (l *leader) mayPack(c *call) bool {
 
 // encode encodes the batch without building an intermediate object. Raft owns the buffer afterwards.
 func (l *leader) encode(calls []*call, size int) []byte {
-	version := uint32(journal.Version)
-	for _, c := range calls {
-		if v := journal.VersionOf(c.cmd); l.manyCustomers || v != journal.VersionCustomers { // earlier versions can add customers, too, as long as there are few
-			version = max(version, v)
-		}
-	}
-	version = min(version, l.version)
 	b := make([]byte, 0, size)
-	b = binary.AppendUvarint(append(b, 1<<3), uint64(version))
+	b = binary.AppendUvarint(append(b, 1<<3), uint64(l.version))
 	b = binary.AppendUvarint(append(b, 2<<3), l.term)
 	b = binary.AppendUvarint(append(b, 3<<3), uint64(l.n.clock.now()))
 	if offset := l.n.clock.accepted.Load(); offset != 0 {
@@ -182,9 +171,9 @@ func newReferencesCall(stamp journal.Millis) *call {
 	return c
 }
 
-// raiseReferenceRange moves the journal to the configured range, as soon as all coordinators know how.
+// raiseReferenceRange moves the journal to the configured range.
 func (l *leader) raiseReferenceRange() {
-	if l.n.cfg.ReferenceRange == 0 || l.rangedIn == l.term || l.version < journal.VersionArchive {
+	if l.n.cfg.ReferenceRange == 0 || l.rangedIn == l.term {
 		return
 	}
 	l.rangedIn = l.term

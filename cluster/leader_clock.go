@@ -59,7 +59,7 @@ func (fs *followerSession) withEcho(beat func() *wire.Message) func() *wire.Mess
 	}
 }
 
-// adoptLeaderTime adopts the leader's time. Leaders of earlier versions send none.
+// adoptLeaderTime adopts the leader's time. A heartbeat may have none.
 func (l *leader) adoptLeaderTime(h *wire.Heartbeat) {
 	if h.StampMs <= 0 {
 		return

@@ -131,7 +131,7 @@ func (l *leader) voterHealth(members []replica.Member) (v voterHealth) {
 	return v
 }
 
-// healthOf returns what a follower has last said of its health. Earlier versions say nothing.
+// healthOf returns what a follower has last said of its health.
 func (l *leader) healthOf(node journal.NodeID) (_ *wire.Health, connected bool) {
 	fs := l.sessions[node]
 	if fs == nil || fs.link == nil {

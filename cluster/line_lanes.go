@@ -31,7 +31,7 @@ func (l *leader) recordFairness(line journal.Line) {
 	if line.Closed {
 		return
 	}
-	if fair := l.n.cfg.FairLine; fair != line.Fair && l.version >= journal.VersionLanes && !l.line.moving {
+	if fair := l.n.cfg.FairLine; fair != line.Fair && !l.line.moving {
 		l.proposeMove(&command.MoveLine{Fair: &fair}, 0, float64(line.Waiting))
 	}
 	if l.n.Line().Fair != line.Fair {

@@ -35,7 +35,7 @@ func (l *leader) loadProfile() {
 // storeProfile writes what the room has learned to the journal, once it has changed enough.
 func (l *leader) storeProfile() {
 	profile := &l.line.profile
-	if l.now-profile.checkedAt < profileStoreEvery || l.version < journal.VersionStatistics {
+	if l.now-profile.checkedAt < profileStoreEvery {
 		return
 	}
 	profile.checkedAt = l.now

@@ -199,7 +199,7 @@ func (l *leader) passRoom(waiting int) {
 	lc.room.SetSteps(pacing.Steps{Passwords: passwords.step(lc.noPassword), Messages: messages.step(lc.noMessage), Provider: provider.provider(lc.providerRate)})
 	lc.room.Departed(provider.departed, provider.admitted)
 	signIns := 0.0
-	if !allReportBacklog { // a node of an earlier version refuses passwords instead
+	if !allReportBacklog { // a node without places for waiting passwords refuses them instead
 		signIns = passwords.perSecond()
 	}
 	lc.room.SetBacklog(l.backlogForRoom())

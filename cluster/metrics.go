@@ -167,8 +167,8 @@ func (m *metrics) journal(n *Node) {
 			}
 		}
 	}
-	m.value("netbank_journal_old_nodes", "Nodes whose old version keeps mandates off; only the leader knows all.", func() float64 { return float64(len(n.Upgrade().Old)) })
-	m.value("netbank_journal_refused_workers", "Workers that this node turns away, because their version is too old.", func() float64 { return float64(len(n.Upgrade().Refused)) })
+	m.value("netbank_journal_old_nodes", "Nodes that do not know the newest version of the journal; only the leader knows all.", func() float64 { return float64(len(n.Upgrade().Old)) })
+	m.value("netbank_journal_refused_workers", "Nodes that this node turns away, because their version is too old.", func() float64 { return float64(len(n.Upgrade().Refused)) })
 	m.value("netbank_journal_backlog", "Accepted payments that wait to be booked. Every coordinator reports the same; a worker reports 0.", func() float64 { return float64(n.Backlog().Length) })
 	m.value("netbank_journal_backlog_forecast_seconds", "The most that booking the whole backlog is expected to take, in seconds. 0 on nodes that do not lead.", func() float64 { return n.Backlog().Forecast.Seconds() })
 	m.value("netbank_journal_backlog_late_partners", "Partners that have accepted payments which may miss their bookBy. 0 on nodes that do not lead.", func() float64 { return float64(len(n.Backlog().Late)) })

@@ -49,7 +49,6 @@ type Node struct {
 	sessionCount    atomic.Int64  // number of nodes with a stream to this one
 	highestTerm     atomic.Uint64 // the highest term seen anywhere
 	appliedVersion  atomic.Uint64 // the newest version of a batch that this node has applied since its start
-	commonVersion   atomic.Uint32 // leader.version, for other goroutines
 	oldNodes        oldNodes
 	lostAt          atomic.Int64 // when this node last lost its leader, by its monotonic clock; 0: never
 	shedding        [gate.Classes]atomic.Uint64

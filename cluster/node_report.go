@@ -21,8 +21,6 @@ type Follower struct {
 	// About is the node's status report: what its Config.About returned last; nil if nothing was received yet. It must
 	// not be modified.
 	About []byte
-	// Journal is the newest version of a batch that the node understands.
-	Journal uint32
 	// SignIns is how many passwords the node can check per second; 0 if that is not known.
 	SignIns float64
 }
@@ -48,7 +46,7 @@ func (n *Node) LeaderSays() []byte {
 func (l *leader) listFollowers() {
 	all := make([]Follower, 0, len(l.sessions))
 	for _, fs := range l.sessions {
-		all = append(all, Follower{Node: fs.peer.Node, Up: fs.link != nil, CutOff: fs.breaker.open, About: fs.report, Journal: fs.peer.Journal, SignIns: fs.signIns})
+		all = append(all, Follower{Node: fs.peer.Node, Up: fs.link != nil, CutOff: fs.breaker.open, About: fs.report, SignIns: fs.signIns})
 	}
 	slices.SortFunc(all, func(a, b Follower) int { return cmp.Compare(a.Node, b.Node) })
 	l.n.followers.Store(&all)

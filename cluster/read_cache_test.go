@@ -410,3 +410,8 @@ func TestRevisions_AreNeverTheSameAfterATouch(t *testing.T) {
 		}
 	}
 }
+
+func providerCustomer() *journal.Command {
+	put := &command.PutCustomer{Id: 900, Username: "carol", SignIn: command.SignInWay_SIGN_IN_WAY_PROVIDER}
+	return &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: put}}
+}

@@ -43,9 +43,6 @@ func (r localReader) campaigns(q journal.CampaignQuery) (all []journal.Campaign,
 }
 
 func (r *remoteReader) campaigns(q journal.CampaignQuery) (all []journal.Campaign, _ error) {
-	if known := r.version.Load(); known != 0 && known < journal.VersionStatistics {
-		return nil, ErrNoCampaigns
-	}
 	for after := []byte(nil); ; after = all[len(all)-1].ID[:] {
 		t, err := r.request(&wire.Ask{What: wire.What_WHAT_CAMPAIGNS, Campaigns: encodeCampaignQuery(q, after)})
 		if err != nil {

@@ -85,8 +85,7 @@ type pushState struct {
 	needed       atomic.Uint64 // what this node has caught up with, or has seen at another coordinator
 }
 
-// heartbeat returns the heartbeats for the node that is asked. Coordinators of earlier versions ignore their time and push
-// nothing, so the cache stays unused.
+// heartbeat returns the heartbeats for the node that is asked.
 func (r *remoteReader) heartbeat() func() *wire.Message {
 	beat := r.n.heartbeat(0)
 	if r.n.cache == nil {

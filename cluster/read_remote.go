@@ -19,7 +19,6 @@ type remoteReader struct {
 	n            *Node // set before run
 	coordinators func() []journal.NodeID
 	index        atomic.Uint64 // highest applied index of any answer; a node that is asked must have applied it
-	version      atomic.Uint32 // journal.VersionNewest of the node that is asked; 0 before the first stream
 	settings     atomic.Pointer[settings]
 	marks        atomic.Pointer[marks]
 	cache        paymentCache
@@ -121,7 +120,7 @@ func (r *remoteReader) expressPayment(parent, id journal.PaymentID) (journal.Pay
 	if seen, ok := r.cache.get(id); ok && seen.Immutable() && seen.Kind.Express() && seen.Parent == parent {
 		return seen, true, 0, nil
 	}
-	t, err := r.requestSince(journal.VersionMandates, &wire.Ask{What: wire.What_WHAT_EXPRESS, Key: id[:], Parent: parent[:]})
+	t, err := r.request(&wire.Ask{What: wire.What_WHAT_EXPRESS, Key: id[:], Parent: parent[:]})
 	if err != nil || !t.Found {
 		return journal.Payment{}, false, journal.Millis(t.GetStampMs()), err
 	}
@@ -145,7 +144,7 @@ func (r *remoteReader) mandatesOf(customer journal.CustomerID) ([]journal.Mandat
 }
 
 func (r *remoteReader) mandates(ask *wire.Ask) (all []journal.Mandate, _ error) {
-	t, err := r.requestSince(journal.VersionMandates, ask)
+	t, err := r.request(ask)
 	for _, w := range t.GetMandates() {
 		m, err := stream.TakeMandate(w)
 		if err != nil {
@@ -154,14 +153,6 @@ func (r *remoteReader) mandates(ask *wire.Ask) (all []journal.Mandate, _ error) 
 		all = append(all, m)
 	}
 	return all, err
-}
-
-// requestSince is request for a lookup that coordinators know since a version. An older one would end the stream.
-func (r *remoteReader) requestSince(version uint32, ask *wire.Ask) (*wire.Told, error) {
-	if known := r.version.Load(); known != 0 && known < version {
-		return nil, ErrUnavailable
-	}
-	return r.request(ask)
 }
 
 func (r *remoteReader) cachedPayment(id journal.PaymentID) (journal.Payment, bool) {

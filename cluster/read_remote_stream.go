@@ -63,11 +63,10 @@ func (r *remoteReader) readFrom(node journal.NodeID) error {
 	}
 	peer := r.n.identity()
 	peer.Reads = true
-	link, welcomed, err := stream.Knock(conn, peer, &r.n.traffic)
+	link, _, err := r.n.knock(conn, node, peer)
 	if err != nil {
 		return err
 	}
-	r.version.Store(max(welcomed.Journal, journal.Version))
 	link.Beat(r.heartbeat())
 	r.n.logger.Info("this worker now uses another node for its lookups", "node", node)
 	r.n.metrics.readStreams.Inc()

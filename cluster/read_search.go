@@ -99,7 +99,7 @@ func (p *listingPacer) step(deadline time.Time, f func()) bool {
 }
 
 func (r *remoteReader) findPayments(q journal.PartnerQuery) (journal.Matches, error) {
-	t, err := r.requestSince(journal.VersionArchive, &wire.Ask{What: wire.What_WHAT_SEARCH, Search: &wire.Search{
+	t, err := r.request(&wire.Ask{What: wire.What_WHAT_SEARCH, Search: &wire.Search{
 		Partner: uint32(q.Partner), Parent: q.Parent[:], FromMs: int64(q.From), ToMs: int64(q.To),
 		Request: q.Request[:], CreateKey: q.CreateKey[:], ExpiresMs: int64(q.Expires),
 		EndToEndId: q.EndToEndID, Statuses: q.Statuses, After: q.After[:], Limit: uint32(q.Limit),

@@ -35,11 +35,10 @@ type readServer struct {
 
 // readSession is the state for one of these workers.
 type readSession struct {
-	n       *Node
-	node    journal.NodeID // the asking node
-	version uint32         // the newest version of the journal that it knows
-	link    *stream.Link
-	wake    chan struct{}
+	n    *Node
+	node journal.NodeID // the asking node
+	link *stream.Link
+	wake chan struct{}
 
 	subscription subscription
 
@@ -145,12 +144,10 @@ func (n *Node) snapshotInstalled() {
 
 // serveReads answers a node's lookups until the stream ends.
 func (n *Node) serveReads(link *stream.Link, peer stream.Identity) error {
-	r := &readSession{n: n, node: peer.Node, version: peer.Journal, link: link, wake: make(chan struct{}, 1), waits: make(map[uint64]*waiter)}
+	r := &readSession{n: n, node: peer.Node, link: link, wake: make(chan struct{}, 1), waits: make(map[uint64]*waiter)}
 	err := errNoLocalJournal
 	if !n.Worker() {
-		if err = n.refusesWorker(peer); err == nil {
-			err = n.readServer.add(r)
-		}
+		err = n.readServer.add(r)
 	}
 	if err != nil {
 		link.Turn(0, 0, err.Error())

@@ -24,9 +24,6 @@ func (n *Node) StatementHeadSeen(partner journal.PartnerID, day journal.Day) (h 
 		n.log.View(func(m *journal.Machine) { h = m.StatementHead(partner, day) })
 		return h, nil
 	}
-	if known := r.version.Load(); known != 0 && known < journal.VersionArchive {
-		return h, nil // there are no statements while there is such a coordinator
-	}
 	encoded, err := r.statement(wire.What_WHAT_STATEMENT, partner, day, nil)
 	if err != nil {
 		return h, err
@@ -55,7 +52,7 @@ func (r *remoteReader) statement(what wire.What, partner journal.PartnerID, day 
 	if partner == journal.WholeBank {
 		return nil, ErrWorker // its totals need not fit into a frame
 	}
-	t, err := r.requestSince(journal.VersionArchive, &wire.Ask{What: what, Key: cursor, Days: &wire.Days{Partner: uint32(partner), First: int32(day)}})
+	t, err := r.request(&wire.Ask{What: what, Key: cursor, Days: &wire.Days{Partner: uint32(partner), First: int32(day)}})
 	return t.GetStatement(), err
 }
 

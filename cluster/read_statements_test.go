@@ -44,12 +44,3 @@ func TestStatement_IsTheSameAtEveryNode(t *testing.T) {
 		}
 	})
 }
-
-// An older coordinator would end the stream at a lookup that it does not know.
-func TestStatement_IsNotAskedOfAnOlderCoordinator(t *testing.T) {
-	r := newRemoteReader(nil)
-	r.version.Store(journal.VersionArchive - 1)
-	if h, err := (&Node{reader: r}).StatementHeadSeen(1, 0); err != nil || h.Since != 0 || r.lastID != 0 {
-		t.Errorf("%+v, %v, after %d lookups", h, err, r.lastID)
-	}
-}

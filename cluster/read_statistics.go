@@ -34,9 +34,6 @@ func (r localReader) extract(partner journal.PartnerID, first, next journal.Day)
 }
 
 func (r *remoteReader) extract(partner journal.PartnerID, first, next journal.Day) (journal.Extract, error) {
-	if known := r.version.Load(); known != 0 && known < journal.VersionStatistics {
-		return journal.Extract{}, nil // nothing is counted while there is such a coordinator
-	}
 	t, err := r.request(&wire.Ask{What: wire.What_WHAT_STATISTICS, Days: &wire.Days{Partner: uint32(partner), First: int32(first), Next: int32(next)}})
 	if err != nil {
 		return journal.Extract{}, err
@@ -52,9 +49,6 @@ func (r *remoteReader) extract(partner journal.PartnerID, first, next journal.Da
 // statistics answers a worker's PartnerExtract.
 func (r *readSession) statistics(days *wire.Days, t *wire.Told) {
 	x, _ := r.n.reader.extract(journal.PartnerID(days.GetPartner()), journal.Day(days.GetFirst()), journal.Day(days.GetNext()))
-	if r.version < journal.VersionSaleDay { // it would take the waits for damage
-		x.WaitsSince = 0
-	}
 	t.Statistics = x.Encode()
 	t.Denied = x.Denied[:]
 }

@@ -52,12 +52,3 @@ func TestExtract_IsTheSameAtEveryNode(t *testing.T) {
 		}
 	})
 }
-
-// An older coordinator would end the stream at a lookup that it does not know.
-func TestExtract_IsNotAskedOfAnOlderCoordinator(t *testing.T) {
-	r := newRemoteReader(nil)
-	r.version.Store(journal.VersionStatistics - 1)
-	if x, err := r.extract(1, 0, 1); err != nil || x.Since != 0 || r.lastID != 0 {
-		t.Errorf("%+v, %v, after %d lookups", x, err, r.lastID)
-	}
-}

@@ -154,7 +154,7 @@ func TestEverythingIsBounded_LookupsOfWorkers(t *testing.T) {
 			served := make(chan error, 1)
 			go func() { served <- n.Serve(far, 50) }()
 			var traffic stream.Traffic
-			link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: 1, Reads: true}, &traffic)
+			link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: 1, Reads: true, Journal: journal.VersionNewest}, &traffic)
 			if err != nil {
 				t.Fatal(err)
 			}

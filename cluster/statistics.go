@@ -22,18 +22,17 @@ const (
 	refusalRowsMax = 1024
 )
 
-// startStatistics makes the journal count payments, and keep statements, each as soon as all nodes know how.
+// startStatistics makes the journal count payments and keep statements, unless it does both.
 func (l *leader) startStatistics() {
-	if !l.n.cfg.Statistics || l.startingIn == l.term || l.version < journal.VersionStatistics {
+	if !l.n.cfg.Statistics || l.startingIn == l.term {
 		return
 	}
 	var counts, keeps bool
 	l.n.log.View(func(m *journal.Machine) { counts, keeps = m.Statistics().Since() != 0, m.KeepsStatements() })
-	statements := l.version >= journal.VersionArchive
-	if counts && (keeps || !statements) {
+	if counts && keeps {
 		return
 	}
-	start := &command.StartStatistics{UtcOffset: int32(journal.OffsetOf(l.n.cfg.Wall())), Statements: statements}
+	start := &command.StartStatistics{UtcOffset: int32(journal.OffsetOf(l.n.cfg.Wall())), Statements: true}
 	c := internalCall(&journal.Command{Body: &command.Command_StartStatistics{StartStatistics: start}})
 	c.urgent, c.onlyInTerm, l.startingIn = true, l.term, l.term
 	c.done = func(l *leader) { l.startingIn = 0 }

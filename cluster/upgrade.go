@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -12,15 +13,14 @@ import (
 	"netbank/cluster/stream"
 )
 
-// refusedWorkerShown is how long after its last attempt a refused worker is listed. It tries far more often.
-const refusedWorkerShown = 15 * time.Second
+// refusedShown is how long after its last attempt a refused node is listed. Attempts are more frequent.
+const refusedShown = 15 * time.Second
 
 // UpgradeStatus names the nodes whose version is too old. Both lists are ordered by number.
 type UpgradeStatus struct {
-	// Old are the nodes for which mandates, debits, refunds and receipts wait. A follower knows only whether its leader is
-	// one.
+	// Old are the nodes for which the newest version of the journal waits. A follower knows only whether its leader is one.
 	Old []journal.NodeID
-	// Refused are the workers that this node has turned away lately.
+	// Refused are the nodes that this node has turned away lately.
 	Refused []journal.NodeID
 }
 
@@ -48,10 +48,10 @@ func (o *oldNodes) await(nodes ...journal.NodeID) {
 }
 
 func (o *oldNodes) expire(now gate.Time) {
-	maps.DeleteFunc(o.refused, func(_ journal.NodeID, last gate.Time) bool { return now-last > refusedWorkerShown })
+	maps.DeleteFunc(o.refused, func(_ journal.NodeID, last gate.Time) bool { return now-last > refusedShown })
 }
 
-// refuse records an attempt of a worker, and reports whether the worker is new on the list.
+// refuse records an attempt of a node, and reports whether the node is new on the list.
 func (o *oldNodes) refuse(node journal.NodeID, now gate.Time) (added bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -73,38 +73,31 @@ func (o *oldNodes) admit(node journal.NodeID) {
 	delete(o.refused, node)
 }
 
-// refusesWorker returns why a worker is too old for this journal, or nil.
-func (n *Node) refusesWorker(peer stream.Identity) error {
-	unknown := n.unknownToWorker(peer)
-	if unknown == "" {
-		n.oldNodes.admit(peer.Node)
+// AdmitVersion returns an error if the newest version of the journal that a peer knows is too old for this node. Such a peer
+// is logged once, and listed in UpgradeStatus.Refused.
+func (n *Node) AdmitVersion(peer journal.NodeID, newest uint32) error {
+	if newest >= journal.VersionNewest || newest >= n.versionInUse() {
+		n.oldNodes.admit(peer)
 		return nil
 	}
-	err := fmt.Errorf("cluster: worker %d knows journal version %d, but this cluster uses version %d, with %s; upgrade the worker", peer.Node, peer.Journal, n.versionInUse(), unknown)
-	if n.oldNodes.refuse(peer.Node, n.clock.elapsed()) {
-		n.logger.Warn("a worker is refused", "error", err)
+	err := fmt.Errorf("cluster: node %d runs a release that is too old: it knows journal version %d, and node %d needs %d; upgrade netbank on node %[1]d (docs/upgrade.md)",
+		peer, newest, n.executor.Node, n.versionInUse())
+	if n.oldNodes.refuse(peer, n.clock.elapsed()) {
+		n.logger.Warn("a node is refused", "error", err)
 	}
 	return err
 }
 
-// unknownToWorker names what the journal has and a worker cannot serve, or returns "". One that does not know mandates would
-// answer a repeated debit with 404, and show a request for consent as a payment. One that does not know the identity provider
-// could sign in none of its customers. One that does not know the backlog would offer to pay an accepted payment again.
-func (n *Node) unknownToWorker(peer stream.Identity) string {
-	switch {
-	case peer.Role != stream.Worker:
-		return ""
-	case peer.Journal < journal.VersionMandates && n.versionInUse() >= journal.VersionMandates:
-		return "mandates"
-	case peer.Journal < journal.VersionProvider && n.hasProviderCustomers():
-		return "customers of an identity provider"
-	case peer.Journal < journal.VersionBacklog && n.versionStored() >= journal.VersionBacklog:
-		return "payments that can be booked later"
+// knock is stream.Knock at a peer whose version AdmitVersion accepts.
+func (n *Node) knock(conn net.Conn, peer journal.NodeID, who stream.Identity) (*stream.Link, stream.Welcomed, error) {
+	link, welcomed, err := stream.Knock(conn, who, &n.traffic)
+	if err != nil {
+		return nil, welcomed, err
 	}
-	return ""
-}
-
-func (n *Node) hasProviderCustomers() (has bool) {
-	n.log.View(func(m *journal.Machine) { has = m.ProviderCustomers() > 0 })
-	return has
+	if err := n.AdmitVersion(peer, welcomed.Journal); err != nil {
+		link.Close(err)
+		link.Wait()
+		return nil, welcomed, err
+	}
+	return link, welcomed, nil
 }

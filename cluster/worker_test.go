@@ -705,7 +705,7 @@ func TestWorkerThatDisconnectsDoesNotBlockTheStateMachine(t *testing.T) {
 	served := make(chan error, 1)
 	go func() { served <- r.node.Serve(far, 50) }()
 	var traffic stream.Traffic
-	link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: 1, Reads: true}, &traffic)
+	link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: 1, Reads: true, Journal: journal.VersionNewest}, &traffic)
 	if err != nil {
 		t.Fatal(err)
 	}

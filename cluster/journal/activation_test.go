@@ -164,17 +164,14 @@ func TestActivation_IsRefusedWhileThePartnerIsLocked(t *testing.T) {
 	b.must(Done, activation(id, activationCode))
 }
 
-func TestActivation_WaitsForTheUpgradeAndKeepsTheCodeOutOfTheJournal(t *testing.T) {
+func TestActivation_KeepsTheCodeOutOfTheJournal(t *testing.T) {
 	b := newMandateBank(t, DefaultLimits())
 	id := b.toActivate()
 	for _, body := range []any{b.requestWithActivation(), activation(id, activationCode)} {
 		c := wrap(nil, body)
-		if entry, _ := c.MarshalVT(); KindSince(c) != VersionSecurity || bytes.Contains(entry, []byte(activationCode)) {
-			t.Errorf("%T is known since %d: %q", body, KindSince(c), entry)
+		if entry, _ := c.MarshalVT(); bytes.Contains(entry, []byte(activationCode)) {
+			t.Errorf("%T has the code: %q", body, entry)
 		}
-	}
-	if since := KindSince(wrap(nil, b.consentWithCode(id))); since != VersionMandates || b.m.Needs() != VersionSecurity {
-		t.Errorf("a consent is known since %d, and the state needs %d", since, b.m.Needs())
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 const fixtureArchive = "testdata/journal-v20-archive"
 
 func TestJournalKeepsItsFirstID(t *testing.T) {
-	b := newBank(t, DefaultLimits())
+	b := newBankOfVersion(t, DefaultLimits(), VersionArchive)
 	b.must(BadCommand, &command.NoteArchive{Location: 1})
 	b.must(BadCommand, &command.NoteArchive{JournalId: 1})
 	b.must(Done, &command.NoteArchive{JournalId: 7, Location: 1})

@@ -116,7 +116,7 @@ func BenchmarkApplyPaymentOfMany(b *testing.B) {
 				l.next()
 				l.authorise.Customer = 3 + l.n*7919%many
 				l.authorise.SessionExpiresMs, l.create.ExpiresMs = int64(l.b.now+minute), int64(l.b.now+minute)
-				l.batch.Version, l.batch.StampMs = VersionOf(l.batch.Commands[1]), int64(l.b.now)
+				l.batch.Version, l.batch.StampMs = VersionNewest, int64(l.b.now)
 				l.b.m.access.cells.edit(l.b.m.access.index[CustomerID(l.authorise.Customer)]).signedIn = l.b.now
 				l.apply(b, l.batch)
 			}

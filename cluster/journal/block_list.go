@@ -172,27 +172,6 @@ func (m *Machine) changeBlocks(key []byte, before Block, c blockCommand) (after 
 	return Blocks(list.Blocks).summary(), detail, Done
 }
 
-// blockNeeds refuses during an upgrade what earlier versions would apply to the other blocks too.
-func blockNeeds[B interface {
-	GetNumber() uint64
-	GetBeside() bool
-}](c B) versions {
-	if c.GetNumber() != 0 || c.GetBeside() {
-		return knownFrom(VersionDecisions)
-	}
-	return effectiveFrom(VersionDecisions)
-}
-
-func recoveryNeeds(c *command.RecoverCustomer) versions {
-	if c.GetByProvider() {
-		return effectiveFrom(VersionIdentity).atLeast(VersionProvider)
-	}
-	if c.GetPhoneOnly() {
-		return knownFrom(VersionSafeguards)
-	}
-	return blockNeeds(&command.BlockCustomer{Number: c.GetUnblockNumber()})
-}
-
 // EndedBy returns the block that a recovery ends, or nil.
 func (all Blocks) EndedBy(c *command.RecoverCustomer) *command.ListedBlock {
 	if c.UnblockNumber != 0 {

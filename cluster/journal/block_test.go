@@ -148,7 +148,7 @@ func TestBlock_IsInTheAuditAndNeedsAReason(t *testing.T) {
 
 // Versions from before this command refuse the snapshot with ErrVersion, but only while somebody is blocked.
 func TestSnapshotKeepsBlocks(t *testing.T) {
-	b := newBank(t, DefaultLimits())
+	b := newBankOfVersion(t, DefaultLimits(), VersionRush)
 	version := func(want byte) {
 		t.Helper()
 		if got := snapshotOf(t, b.m).Bytes()[len(snapshotMagic)+1]; got != want {

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"testing"
@@ -46,11 +47,16 @@ type bank struct {
 	now   Millis
 	term  uint64 // term of the gate and of the entries
 	count int
+
+	version uint32 // of its batches; 0: the newest
 }
 
 // newBank returns a journal with partner 1 and customers 1 (alice) and 2 (bob), each signed in with session 1.
-func newBank(t testing.TB, limits Limits) *bank {
-	b := &bank{t: t, store: NewMemoryStore(), now: morning, term: 1}
+func newBank(t testing.TB, limits Limits) *bank { return newBankOfVersion(t, limits, VersionNewest) }
+
+// newBankOfVersion is newBank for the rules of a stored log, whose batches have an earlier version.
+func newBankOfVersion(t testing.TB, limits Limits, version uint32) *bank {
+	b := &bank{t: t, store: NewMemoryStore(), now: morning, term: 1, version: version}
 	b.m = New(b.store, limits)
 	b.must(Done, partner(1))
 	b.must(Done, customer(1, "alice"))
@@ -104,7 +110,7 @@ func (b *bank) apply(entryTerm uint64, c *Command) Result {
 	if few {
 		was = factsOf(b.t, b.m)
 	}
-	results, _, err := b.m.Apply(entryTerm, &Batch{Version: VersionOf(c), Term: b.term, StampMs: int64(b.now), Commands: []*Command{c}}, nil, nil)
+	results, _, err := b.m.Apply(entryTerm, &Batch{Version: cmp.Or(b.version, VersionNewest), Term: b.term, StampMs: int64(b.now), Commands: []*Command{c}}, nil, nil)
 	if err != nil {
 		b.t.Fatal(err)
 	}

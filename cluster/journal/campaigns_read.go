@@ -16,7 +16,7 @@ type CampaignQuery struct {
 }
 
 // FindCampaigns returns copies of the campaigns that a query selects, by ID. It reports false if the journal does not have
-// campaigns yet, because an upgrade is not finished.
+// campaigns yet, because its statistics have not begun.
 func (m *Machine) FindCampaigns(q CampaignQuery) (all []Campaign, possible bool) {
 	if q.ID != (CampaignID{}) && q.Partner != WholeBank {
 		if c, ok := m.Campaign(q.Partner, q.ID); ok {

@@ -162,10 +162,11 @@ func TestRule9_GrantOfAReplacedSessionForgivesNoGuesses(t *testing.T) {
 func TestUpgrade_NothingFromBeforeItCountsAsOnlyReplacedOrSkipped(t *testing.T) {
 	f := func(want Verdict, meanwhile any) {
 		t.Helper()
-		b := newBank(t, DefaultLimits())
+		b := newBankOfVersion(t, DefaultLimits(), VersionArchive)
 		c := b.clickedNow(b.consent(b.create(1), 7))
 		b.inBatchOf(VersionArchive, attemptAt(c))
 		b.inBatchOf(VersionArchive, meanwhile)
+		b.version = VersionNewest
 		b.must(want, c)
 		b.must(Done, attemptAt(c))
 		b.signInAgain()

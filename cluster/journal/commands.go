@@ -13,141 +13,141 @@ import (
 // columns are those of row. docs/internals/extending.md says how to fill them.
 var commandTable = indexByBody(
 	// Payments.
-	row((*Command).GetCreatePayment, (*Machine).create, Version, createNeeds, ofPayment),
-	row((*Command).GetCancelPayment, (*Machine).cancel, Version, cancelNeeds, ofPayment),
-	row((*Command).GetDeny, (*Machine).deny, VersionArchive, needsNothing, ofPayment),
-	row((*Command).GetAuthorise, (*Machine).authorise, Version, authoriseNeeds, ofPaymentAndCustomer),
-	row((*Command).GetNotSent, (*Machine).notSent, Version, needsNothing, ofPayment),
-	row((*Command).GetSettle, (*Machine).settle, Version, settleNeeds, ofPayment),
-	row((*Command).GetSetBankLimits, (*Machine).setBankLimits, VersionArchive, requestNeeds, noSubject),
-	row((*Command).GetExpire, (*Machine).expire, Version, needsNothing, noSubject),
+	row((*Command).GetCreatePayment, (*Machine).create, Version, ofPayment),
+	row((*Command).GetCancelPayment, (*Machine).cancel, Version, ofPayment),
+	row((*Command).GetDeny, (*Machine).deny, VersionArchive, ofPayment),
+	row((*Command).GetAuthorise, (*Machine).authorise, Version, ofPaymentAndCustomer),
+	row((*Command).GetNotSent, (*Machine).notSent, Version, ofPayment),
+	row((*Command).GetSettle, (*Machine).settle, Version, ofPayment),
+	row((*Command).GetSetBankLimits, (*Machine).setBankLimits, VersionArchive, noSubject),
+	row((*Command).GetExpire, (*Machine).expire, Version, noSubject),
 
 	// The backlog.
-	row((*Command).GetAccept, (*Machine).accept, VersionBacklog, needsNothing, ofAcceptance),
-	row((*Command).GetBook, (*Machine).grantAccepted, VersionBacklog, needsNothing, ofPayment),
-	row((*Command).GetCheckBacklog, (*Machine).checkBacklog, VersionBacklog, needsNothing, noSubject),
-	row((*Command).GetReleaseBacklog, (*Machine).releaseBacklog, VersionBacklog, requestNeeds, noSubject),
+	row((*Command).GetAccept, (*Machine).accept, VersionBacklog, ofAcceptance),
+	row((*Command).GetBook, (*Machine).grantAccepted, VersionBacklog, ofPayment),
+	row((*Command).GetCheckBacklog, (*Machine).checkBacklog, VersionBacklog, noSubject),
+	row((*Command).GetReleaseBacklog, (*Machine).releaseBacklog, VersionBacklog, noSubject),
 
 	// Mandates, their debits, and refunds.
-	row((*Command).GetCreateMandate, (*Machine).createMandate, VersionMandates, createMandateNeeds, ofNewMandate),
-	row((*Command).GetConsentMandate, (*Machine).consentMandate, VersionMandates, consentNeeds, ofMandateAndCustomer),
-	row((*Command).GetActivateMandate, (*Machine).activateMandate, VersionSecurity, needsNothing, noSubject),
-	row((*Command).GetAllowImport, (*Machine).allowImport, VersionArchive, needsNothing, noSubject),
-	row((*Command).GetImportMandates, (*Machine).importMandates, VersionArchive, importMandatesNeeds, noSubject),
-	row((*Command).GetRevokeMandate, (*Machine).revokeMandate, VersionMandates, needsNothing, noSubject),
-	row((*Command).GetExpireMandates, (*Machine).expireMandates, VersionMandates, expireMandatesNeeds, noSubject),
-	row((*Command).GetExpress, (*Machine).express, VersionMandates, expressNeeds, ofExpress),
+	row((*Command).GetCreateMandate, (*Machine).createMandate, VersionMandates, ofNewMandate),
+	row((*Command).GetConsentMandate, (*Machine).consentMandate, VersionMandates, ofMandateAndCustomer),
+	row((*Command).GetActivateMandate, (*Machine).activateMandate, VersionSecurity, noSubject),
+	row((*Command).GetAllowImport, (*Machine).allowImport, VersionArchive, noSubject),
+	row((*Command).GetImportMandates, (*Machine).importMandates, VersionArchive, noSubject),
+	row((*Command).GetRevokeMandate, (*Machine).revokeMandate, VersionMandates, noSubject),
+	row((*Command).GetExpireMandates, (*Machine).expireMandates, VersionMandates, noSubject),
+	row((*Command).GetExpress, (*Machine).express, VersionMandates, ofExpress),
 
 	// Payments in doubt, and reconciliation.
-	row((*Command).GetMarkInDoubt, (*Machine).markInDoubt, Version, needsNothing, ofPayment),
-	row((*Command).GetBeginReversal, (*Machine).beginReversal, Version, needsNothing, ofPayment),
-	row((*Command).GetReversed, (*Machine).reversed, Version, reversedNeeds, ofPayment),
-	row((*Command).GetRecordAnswer, (*Machine).recordAnswer, VersionCores, needsNothing, ofPayment),
-	row((*Command).GetRecheck, (*Machine).recheck, VersionCores, recheckNeeds, noSubject),
-	row((*Command).GetResolve, (*Machine).resolve, VersionCores, requestNeeds, ofPayment),
-	row((*Command).GetApproveResolution, (*Machine).approveResolution, VersionCores, approvalNeeds, ofPayment),
-	row((*Command).GetContradiction, (*Machine).contradiction, Version, contradictionNeeds, ofPayment),
-	row((*Command).GetCloseContradictions, (*Machine).closeContradictions, VersionRestored, closeContradictionsNeeds, noSubject),
-	row((*Command).GetCloseManyContradictions, (*Machine).closeManyContradictions, VersionArchive, closeManyNeeds, noSubject),
-	row((*Command).GetListDifferences, (*Machine).listDifferences, VersionCores, differencesNeed, noSubject),
-	row((*Command).GetReconciled, (*Machine).reconciled, VersionCores, reconciledNeeds, noSubject),
-	row((*Command).GetReleaseHold, (*Machine).releaseHold, VersionArchive, releaseHoldNeeds, noSubject),
-	row((*Command).GetResolveLost, (*Machine).resolveLost, VersionRestore, resolveLostNeeds, noSubject),
-	row((*Command).GetEndUnbooked, (*Machine).endUnbooked, VersionBacklog, needsNothing, noSubject),
+	row((*Command).GetMarkInDoubt, (*Machine).markInDoubt, Version, ofPayment),
+	row((*Command).GetBeginReversal, (*Machine).beginReversal, Version, ofPayment),
+	row((*Command).GetReversed, (*Machine).reversed, Version, ofPayment),
+	row((*Command).GetRecordAnswer, (*Machine).recordAnswer, VersionCores, ofPayment),
+	row((*Command).GetRecheck, (*Machine).recheck, VersionCores, noSubject),
+	row((*Command).GetResolve, (*Machine).resolve, VersionCores, ofPayment),
+	row((*Command).GetApproveResolution, (*Machine).approveResolution, VersionCores, ofPayment),
+	row((*Command).GetContradiction, (*Machine).contradiction, Version, ofPayment),
+	row((*Command).GetCloseContradictions, (*Machine).closeContradictions, VersionRestored, noSubject),
+	row((*Command).GetCloseManyContradictions, (*Machine).closeManyContradictions, VersionArchive, noSubject),
+	row((*Command).GetListDifferences, (*Machine).listDifferences, VersionCores, noSubject),
+	row((*Command).GetReconciled, (*Machine).reconciled, VersionCores, noSubject),
+	row((*Command).GetReleaseHold, (*Machine).releaseHold, VersionArchive, noSubject),
+	row((*Command).GetResolveLost, (*Machine).resolveLost, VersionRestore, noSubject),
+	row((*Command).GetEndUnbooked, (*Machine).endUnbooked, VersionBacklog, noSubject),
 
 	// Customers, their sessions and their factors.
-	row((*Command).GetPutCustomer, (*Machine).putCustomer, Version, putCustomerNeeds, ofImportedCustomer),
-	row((*Command).GetAttempt, (*Machine).attempt, Version, attemptNeeds, ofCustomer),
-	row((*Command).GetNoteFailures, (*Machine).noteFailures, VersionArchive, needsNothing, noSubject),
-	row((*Command).GetSignIn, (*Machine).signIn, Version, signInNeeds, ofCustomer),
-	row((*Command).GetSignInByPasskey, (*Machine).signInByPasskey, VersionSignIn, passkeySignInNeeds, ofCustomer),
-	row((*Command).GetSignInByProvider, (*Machine).signInByProvider, VersionProvider, needsNothing, ofCustomer),
-	row((*Command).GetEndSession, (*Machine).endSession, Version, endSessionNeeds, ofCustomer),
-	row((*Command).GetUnlock, (*Machine).unlock, Version, needsNothing, ofCustomer),
-	row((*Command).GetBlockCustomer, (*Machine).blockCustomer, VersionBlock, blockNeeds, ofCustomer),
-	row((*Command).GetRecoverCustomer, (*Machine).recoverCustomer, VersionSecurity, recoveryNeeds, ofCustomer),
-	row((*Command).GetRemoveCustomer, (*Machine).removeCustomer, VersionArchive, removeCustomerNeeds, ofCustomer),
-	row((*Command).GetReadmitCustomer, (*Machine).readmitCustomer, VersionArchive, needsNothing, noSubject),
-	row((*Command).GetFactorPassed, (*Machine).factorPassed, Version, factorPassedNeeds, ofCustomer),
-	row((*Command).GetChangePassword, (*Machine).changePassword, Version, needsNothing, ofCustomer),
-	row((*Command).GetReplacePassword, (*Machine).replacePassword, Version, proofNeeds, ofCustomer),
-	row((*Command).GetResetPassword, (*Machine).resetPassword, VersionSecurity, resetNeeds, ofCustomer),
-	row((*Command).GetIssueResetCode, (*Machine).issueSupportCode, VersionDecisions, needsNothing, ofCustomer),
-	row((*Command).GetUnlockPassword, (*Machine).unlockPassword, VersionDecisions, needsNothing, ofCustomer),
-	row((*Command).GetFreeze, (*Machine).freeze, VersionSecurity, freezeNeeds, ofCustomer),
-	row((*Command).GetRehashPassword, (*Machine).rehashPassword, VersionSignIn, needsNothing, noSubject),
-	row((*Command).GetNoticesSent, (*Machine).noticesSent, VersionArchive, needsNothing, noSubject),
-	row((*Command).GetSendCode, (*Machine).sendCode, Version, sendCodeNeeds, ofCustomer),
-	row((*Command).GetPutPasskey, (*Machine).putPasskey, Version, putPasskeyNeeds, ofCustomer),
-	row((*Command).GetDropPasskey, (*Machine).dropPasskey, Version, dropPasskeyNeeds, ofCustomer),
-	row((*Command).GetResetFactors, (*Machine).resetFactors, Version, needsNothing, ofCustomer),
-	row((*Command).GetSetDailyLimit, (*Machine).setDailyLimit, VersionMandates, needsNothing, ofCustomer),
+	row((*Command).GetPutCustomer, (*Machine).putCustomer, Version, ofImportedCustomer),
+	row((*Command).GetAttempt, (*Machine).attempt, Version, ofCustomer),
+	row((*Command).GetNoteFailures, (*Machine).noteFailures, VersionArchive, noSubject),
+	row((*Command).GetSignIn, (*Machine).signIn, Version, ofCustomer),
+	row((*Command).GetSignInByPasskey, (*Machine).signInByPasskey, VersionSignIn, ofCustomer),
+	row((*Command).GetSignInByProvider, (*Machine).signInByProvider, VersionProvider, ofCustomer),
+	row((*Command).GetEndSession, (*Machine).endSession, Version, ofCustomer),
+	row((*Command).GetUnlock, (*Machine).unlock, Version, ofCustomer),
+	row((*Command).GetBlockCustomer, (*Machine).blockCustomer, VersionBlock, ofCustomer),
+	row((*Command).GetRecoverCustomer, (*Machine).recoverCustomer, VersionSecurity, ofCustomer),
+	row((*Command).GetRemoveCustomer, (*Machine).removeCustomer, VersionArchive, ofCustomer),
+	row((*Command).GetReadmitCustomer, (*Machine).readmitCustomer, VersionArchive, noSubject),
+	row((*Command).GetFactorPassed, (*Machine).factorPassed, Version, ofCustomer),
+	row((*Command).GetChangePassword, (*Machine).changePassword, Version, ofCustomer),
+	row((*Command).GetReplacePassword, (*Machine).replacePassword, Version, ofCustomer),
+	row((*Command).GetResetPassword, (*Machine).resetPassword, VersionSecurity, ofCustomer),
+	row((*Command).GetIssueResetCode, (*Machine).issueSupportCode, VersionDecisions, ofCustomer),
+	row((*Command).GetUnlockPassword, (*Machine).unlockPassword, VersionDecisions, ofCustomer),
+	row((*Command).GetFreeze, (*Machine).freeze, VersionSecurity, ofCustomer),
+	row((*Command).GetRehashPassword, (*Machine).rehashPassword, VersionSignIn, noSubject),
+	row((*Command).GetNoticesSent, (*Machine).noticesSent, VersionArchive, noSubject),
+	row((*Command).GetSendCode, (*Machine).sendCode, Version, ofCustomer),
+	row((*Command).GetPutPasskey, (*Machine).putPasskey, Version, ofCustomer),
+	row((*Command).GetDropPasskey, (*Machine).dropPasskey, Version, ofCustomer),
+	row((*Command).GetResetFactors, (*Machine).resetFactors, Version, ofCustomer),
+	row((*Command).GetSetDailyLimit, (*Machine).setDailyLimit, VersionMandates, ofCustomer),
 
 	// Partners, keys and housekeeping.
-	row((*Command).GetPutPartner, (*Machine).putPartner, Version, putPartnerNeeds, noSubject),
-	row((*Command).GetLockPartner, (*Machine).lockPartner, VersionSecurity, lockNeeds, noSubject),
-	row((*Command).GetPutKey, (*Machine).putKey, Version, putKeyNeeds, noSubject),
-	row((*Command).GetKeepKey, (*Machine).keepKey, VersionArchive, needsNothing, noSubject),
-	row((*Command).GetReseal, (*Machine).reseal, VersionReseal, resealNeeds, noSubject),
-	row((*Command).GetOutboxDone, (*Machine).outboxDone, Version, needsNothing, noSubject),
-	row((*Command).GetResendNotice, (*Machine).resendNotice, VersionStatistics, needsNothing, noSubject),
-	row((*Command).GetResumeWebhooks, (*Machine).resumeWebhooks, VersionStatistics, needsNothing, noSubject),
-	row((*Command).GetPrune, (*Machine).prune, Version, pruneNeeds, noSubject),
-	row((*Command).GetPutRetention, (*Machine).putRetention, VersionMandates, needsNothing, noSubject),
-	row((*Command).GetBumpEpoch, (*Machine).bumpEpoch, Version, bumpEpochNeeds, noSubject),
-	row((*Command).GetRaiseReferenceRange, (*Machine).raiseReferenceRange, VersionArchive, referenceRangeNeeds, noSubject),
+	row((*Command).GetPutPartner, (*Machine).putPartner, Version, noSubject),
+	row((*Command).GetLockPartner, (*Machine).lockPartner, VersionSecurity, noSubject),
+	row((*Command).GetPutKey, (*Machine).putKey, Version, noSubject),
+	row((*Command).GetKeepKey, (*Machine).keepKey, VersionArchive, noSubject),
+	row((*Command).GetReseal, (*Machine).reseal, VersionReseal, noSubject),
+	row((*Command).GetOutboxDone, (*Machine).outboxDone, Version, noSubject),
+	row((*Command).GetResendNotice, (*Machine).resendNotice, VersionStatistics, noSubject),
+	row((*Command).GetResumeWebhooks, (*Machine).resumeWebhooks, VersionStatistics, noSubject),
+	row((*Command).GetPrune, (*Machine).prune, Version, noSubject),
+	row((*Command).GetPutRetention, (*Machine).putRetention, VersionMandates, noSubject),
+	row((*Command).GetBumpEpoch, (*Machine).bumpEpoch, Version, noSubject),
+	row((*Command).GetRaiseReferenceRange, (*Machine).raiseReferenceRange, VersionArchive, noSubject),
 
 	// Admission: the waiting room's line and the concurrency limit.
-	row((*Command).GetArrive, (*Machine).arrive, Version, needsNothing, ofPayment),
-	row((*Command).GetEnter, (*Machine).enter, Version, enterNeeds, ofPayment),
-	row((*Command).GetMoveLine, (*Machine).moveLine, Version, moveLineNeeds, noSubject),
-	row((*Command).GetRecordCoreProfile, (*Machine).recordCoreProfile, VersionStatistics, coreProfileNeeds, noSubject),
-	row((*Command).GetRecordSeats, (*Machine).recordSeats, VersionRush, needsNothing, noSubject),
-	row((*Command).GetFindLimit, (*Machine).findLimit, Version, needsNothing, noSubject),
+	row((*Command).GetArrive, (*Machine).arrive, Version, ofPayment),
+	row((*Command).GetEnter, (*Machine).enter, Version, ofPayment),
+	row((*Command).GetMoveLine, (*Machine).moveLine, Version, noSubject),
+	row((*Command).GetRecordCoreProfile, (*Machine).recordCoreProfile, VersionStatistics, noSubject),
+	row((*Command).GetRecordSeats, (*Machine).recordSeats, VersionRush, noSubject),
+	row((*Command).GetFindLimit, (*Machine).findLimit, Version, noSubject),
 
 	// Contingency plans and campaigns.
-	row((*Command).GetPutPlan, (*Machine).putPlan, VersionStatistics, putPlanNeeds, noSubject),
-	row((*Command).GetActivatePlan, (*Machine).activatePlan, VersionStatistics, activatePlanNeeds, noSubject),
-	row((*Command).GetApprovePlan, (*Machine).approvePlan, VersionStatistics, approvalNeeds, noSubject),
-	row((*Command).GetDeactivatePlan, (*Machine).deactivatePlan, VersionStatistics, needsNothing, noSubject),
-	row((*Command).GetPutWaitingNotice, (*Machine).putWaitingNotice, VersionSaleDay, needsNothing, noSubject),
-	row((*Command).GetNoticeCampaign, (*Machine).noticeCampaign, VersionStatistics, campaignNeeds, noSubject),
-	row((*Command).GetDecideCampaign, (*Machine).decideCampaign, VersionStatistics, grantNeeds, noSubject),
-	row((*Command).GetCancelCampaign, (*Machine).cancelCampaign, VersionStatistics, needsNothing, noSubject),
-	row((*Command).GetRecordNodeCapacity, (*Machine).recordNodeCapacity, VersionStatistics, needsNothing, noSubject),
+	row((*Command).GetPutPlan, (*Machine).putPlan, VersionStatistics, noSubject).knownFrom(VersionSaleDay, hasPlanWithNotice),
+	row((*Command).GetActivatePlan, (*Machine).activatePlan, VersionStatistics, noSubject).knownFrom(VersionSaleDay, hasPlanWithNotice),
+	row((*Command).GetApprovePlan, (*Machine).approvePlan, VersionStatistics, noSubject),
+	row((*Command).GetDeactivatePlan, (*Machine).deactivatePlan, VersionStatistics, noSubject),
+	row((*Command).GetPutWaitingNotice, (*Machine).putWaitingNotice, VersionSaleDay, noSubject),
+	row((*Command).GetNoticeCampaign, (*Machine).noticeCampaign, VersionStatistics, noSubject),
+	row((*Command).GetDecideCampaign, (*Machine).decideCampaign, VersionStatistics, noSubject),
+	row((*Command).GetCancelCampaign, (*Machine).cancelCampaign, VersionStatistics, noSubject),
+	row((*Command).GetRecordNodeCapacity, (*Machine).recordNodeCapacity, VersionStatistics, noSubject),
 
 	// Statistics.
-	row((*Command).GetStartStatistics, (*Machine).startStatistics, VersionStatistics, startStatisticsNeeds, noSubject),
-	row((*Command).GetCountRefusals, (*Machine).countRefusals, VersionStatistics, needsNothing, noSubject),
-	row((*Command).GetNoteBackup, (*Machine).noteBackup, VersionStatistics, needsNothing, noSubject),
-	row((*Command).GetNoteArchive, (*Machine).noteArchive, VersionArchive, needsNothing, noSubject),
-	row((*Command).GetRecordMinute, (*Machine).recordMinute, VersionStatistics, minuteNeeds, noSubject),
+	row((*Command).GetStartStatistics, (*Machine).startStatistics, VersionStatistics, noSubject),
+	row((*Command).GetCountRefusals, (*Machine).countRefusals, VersionStatistics, noSubject),
+	row((*Command).GetNoteBackup, (*Machine).noteBackup, VersionStatistics, noSubject),
+	row((*Command).GetNoteArchive, (*Machine).noteArchive, VersionArchive, noSubject),
+	row((*Command).GetRecordMinute, (*Machine).recordMinute, VersionStatistics, noSubject),
 
 	// Membership.
-	row((*Command).GetPutAuthority, (*Machine).putAuthority, Version, needsNothing, noSubject),
-	row((*Command).GetIssueFrom, (*Machine).issueFrom, Version, needsNothing, noSubject),
-	row((*Command).GetDropAuthority, (*Machine).dropAuthority, Version, needsNothing, noSubject),
-	row((*Command).GetPutToken, (*Machine).putToken, Version, needsNothing, noSubject),
-	row((*Command).GetEnrol, (*Machine).enrol, Version, needsNothing, noSubject),
-	row((*Command).GetPutNode, (*Machine).putNode, Version, needsNothing, noSubject),
-	row((*Command).GetRemoveNode, (*Machine).removeNode, Version, needsNothing, noSubject),
-	row((*Command).GetDrainNode, (*Machine).drainNode, Version, needsNothing, noSubject),
+	row((*Command).GetPutAuthority, (*Machine).putAuthority, Version, noSubject),
+	row((*Command).GetIssueFrom, (*Machine).issueFrom, Version, noSubject),
+	row((*Command).GetDropAuthority, (*Machine).dropAuthority, Version, noSubject),
+	row((*Command).GetPutToken, (*Machine).putToken, Version, noSubject),
+	row((*Command).GetEnrol, (*Machine).enrol, Version, noSubject),
+	row((*Command).GetPutNode, (*Machine).putNode, Version, noSubject),
+	row((*Command).GetRemoveNode, (*Machine).removeNode, Version, noSubject),
+	row((*Command).GetDrainNode, (*Machine).drainNode, Version, noSubject),
 
 	// Operators' targets, the policy and the audit log.
-	row((*Command).GetPutWish, (*Machine).putWish, Version, requestNeeds, noSubject),
-	row((*Command).GetApproveWish, (*Machine).approveWish, Version, approvalNeeds, noSubject),
-	row((*Command).GetLapseWishes, (*Machine).lapseWishes, Version, needsNothing, noSubject),
-	row((*Command).GetPutPolicy, (*Machine).putPolicy, Version, putPolicyNeeds, noSubject),
-	row((*Command).GetNote, (*Machine).note, Version, needsNothing, noSubject),
+	row((*Command).GetPutWish, (*Machine).putWish, Version, noSubject),
+	row((*Command).GetApproveWish, (*Machine).approveWish, Version, noSubject),
+	row((*Command).GetLapseWishes, (*Machine).lapseWishes, Version, noSubject),
+	row((*Command).GetPutPolicy, (*Machine).putPolicy, Version, noSubject),
+	row((*Command).GetNote, (*Machine).note, Version, noSubject),
 
 	// Operators, and their approvals.
-	row((*Command).GetAddOperator, (*Machine).addOperator, VersionSecurity, requestNeeds, noSubject),
-	row((*Command).GetRemoveOperator, (*Machine).removeOperator, VersionSecurity, removeOperatorNeeds, noSubject),
-	row((*Command).GetSetApprovalRule, (*Machine).setApprovalRule, VersionSecurity, approvalRuleNeeds, noSubject),
-	row((*Command).GetDecideRequest, (*Machine).decideRequest, VersionSecurity, decideRequestNeeds, noSubject),
-	row((*Command).GetAllowWidening, (*Machine).allowWidening, VersionDecisions, allowWideningNeeds, noSubject),
-	row((*Command).GetListWidenings, (*Machine).listWidenings, VersionSafeguards, listWideningsNeeds, noSubject),
-	row((*Command).GetSignOutOfConsole, (*Machine).signOutOfConsole, VersionSecurity, needsNothing, noSubject),
+	row((*Command).GetAddOperator, (*Machine).addOperator, VersionSecurity, noSubject),
+	row((*Command).GetRemoveOperator, (*Machine).removeOperator, VersionSecurity, noSubject),
+	row((*Command).GetSetApprovalRule, (*Machine).setApprovalRule, VersionSecurity, noSubject),
+	row((*Command).GetDecideRequest, (*Machine).decideRequest, VersionSecurity, noSubject),
+	row((*Command).GetAllowWidening, (*Machine).allowWidening, VersionDecisions, noSubject),
+	row((*Command).GetListWidenings, (*Machine).listWidenings, VersionSafeguards, noSubject),
+	row((*Command).GetSignOutOfConsole, (*Machine).signOutOfConsole, VersionSecurity, noSubject),
 )
 
 // commandRow is all that the journal knows about one kind of command.
@@ -155,8 +155,9 @@ type commandRow struct {
 	bodyType reflect.Type // of Command.Body
 	since    uint32
 	apply    func(*Machine, *Command, *Result)
-	versions func(*Command) versions
 	subject  func(*Command) subject
+
+	laterFields []laterField
 }
 
 // row describes the command with a body of type B:
@@ -164,27 +165,14 @@ type commandRow struct {
 //   - body takes the body out of a Command;
 //   - apply changes the state and fills in the Result;
 //   - since is the first version from which on all nodes know the command;
-//   - needs returns the versions that the fields of one such command need (versions.go);
 //   - about returns its subject.
-func row[B interface {
-	comparable
-	proto.Message
-}](body func(*Command) B, apply func(*Machine, B, *Result), since uint32, needs func(B) versions, about func(B) subject,
-) *commandRow {
+func row[B proto.Message](body func(*Command) B, apply func(*Machine, B, *Result), since uint32, about func(B) subject) *commandRow {
 	var none B
 	return &commandRow{
 		bodyType: reflect.TypeOf(withBody(none.ProtoReflect().New().Interface()).Body),
 		since:    since,
 		apply:    func(m *Machine, c *Command, out *Result) { apply(m, body(c), out) },
 		subject:  func(c *Command) subject { return about(body(c)) },
-		versions: func(c *Command) versions {
-			if b := body(c); b != none {
-				v := needs(b).atLeast(since)
-				v.batch = max(v.batch, syncedNeeds(b), noticeNeeds(b))
-				return v
-			}
-			return firstVersion
-		},
 	}
 }
 

@@ -218,10 +218,6 @@ func (c *Contradiction) Among(many *command.CloseManyContradictions) bool {
 	return c.Last <= Millis(many.UntilMs) && (lost || !many.Lost)
 }
 
-func closeManyNeeds(*command.CloseManyContradictions) versions {
-	return effectiveFrom(VersionSafeguards)
-}
-
 // KeepsUnmatched reports whether a hold leaves unmatched bookings open, because this restore or a recent one may have lost them.
 // They can be repeated only after the hold, and nothing but their entries would show that.
 func (m *Machine) KeepsUnmatched() bool {

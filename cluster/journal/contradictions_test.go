@@ -116,7 +116,7 @@ func TestEverythingIsBounded_ClosedContradictionsMakeRoomForNewOnes(t *testing.T
 
 // Versions from before this command refuse the snapshot with ErrVersion, but only while it has closed contradictions.
 func TestSnapshotKeepsClosedContradictions(t *testing.T) {
-	b := newBank(t, DefaultLimits())
+	b := newBankOfVersion(t, DefaultLimits(), Version)
 	b.refused(1)
 	second := b.refused(2)
 	version := func() byte { return snapshotOf(t, b.m).Bytes()[len(snapshotMagic)+1] }

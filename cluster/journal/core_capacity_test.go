@@ -7,7 +7,7 @@ import (
 )
 
 func TestStatedCapacity_StaysUntilItIsSetAgainOrCleared(t *testing.T) {
-	b := newBank(t, DefaultLimits())
+	b := newBankOfVersion(t, DefaultLimits(), VersionStatistics)
 	f := func(capacity *uint32, verdict Verdict, want, needs uint32) {
 		t.Helper()
 		put := policy(b.m.Policy().Version)
@@ -26,13 +26,10 @@ func TestStatedCapacity_StaysUntilItIsSetAgainOrCleared(t *testing.T) {
 	f(new(uint32(0)), Done, 0, VersionStatistics)
 }
 
-func TestStatedCapacity_WaitsForTheUpgrade(t *testing.T) {
+func TestStatedCapacity_IsIgnoredInAnOldBatch(t *testing.T) {
 	put := policy(0)
 	put.CoreCapacity, put.RedirectShare = new(uint32(10)), 300
 	c := wrap(named("command", "1"), put)
-	if KindSince(c) != VersionStatistics || VersionOf(c) != VersionStatistics {
-		t.Errorf("it is known since %d and needs a batch of %d", KindSince(c), VersionOf(c))
-	}
 	b := newBank(t, DefaultLimits())
 	results, _, err := b.m.Apply(b.term, &Batch{Version: VersionMandates, Term: b.term, StampMs: int64(b.now), Commands: []*Command{c}}, nil, nil)
 	if err != nil || results[0].Verdict != Done || b.m.StatedCapacity() != 0 {
@@ -58,7 +55,7 @@ func TestCoreProfile_IsStoredForTheNextLeader(t *testing.T) {
 }
 
 func TestCoreProfile_HasTheTypingTimeFromVersion18(t *testing.T) {
-	b := newBank(t, DefaultLimits())
+	b := newBankOfVersion(t, DefaultLimits(), Version)
 	f := func(version, typing uint32, verdict Verdict, want uint32, snapshot byte) {
 		t.Helper()
 		got := b.inBatchOf(version, &command.RecordCoreProfile{Alone: 1, Calls: 8, Rate: 10_000, TypingMs: typing})

@@ -74,7 +74,7 @@ func applying(bodies ...any) func(m *Machine) {
 	return func(m *Machine) {
 		for i, body := range bodies {
 			c := wrap(named("after the damage", string(rune('a'+i))), body)
-			_, _, _ = m.Apply(1, &Batch{Version: VersionOf(c), Term: 1, Commands: []*Command{c}}, nil, nil)
+			_, _, _ = m.Apply(1, &Batch{Version: VersionNewest, Term: 1, Commands: []*Command{c}}, nil, nil)
 		}
 	}
 }

@@ -67,9 +67,6 @@ func TestAtMostOneDebit_ADenialIsStoredUnderItsKeyAndChangesNoEarlierAnswer(t *t
 	if all := b.m.LatestDenials(10); len(all) != 1 || all[0].ID != denied || all[0].Rule != "velocity" || all[0].Customer != 1 {
 		t.Errorf("the denials are %+v", all)
 	}
-	if cmd := wrap(named("command", "old"), b.deniedDebit("d", mandate, 1)); KindSince(cmd) != VersionArchive {
-		t.Error("an earlier version would ignore the denial, and grant the debit")
-	}
 }
 
 func TestDenials_AreCountedForLongerThanTheyAreKept(t *testing.T) {

@@ -82,8 +82,8 @@
 // # Commands and versions
 //
 // commands.go has the table of all commands: for each, the method that applies it, the version since which nodes know
-// it, and its subject. versions.go says which batch version a command's fields need, which keeps nodes of two versions
-// in the same state during a rolling upgrade. docs/internals/extending.md shows how to add one.
+// it, and its subject. versions.go lists the versions of a batch, which keep nodes of two releases in the same state
+// during a rolling upgrade, and let old logs replay by their own rules. docs/internals/extending.md shows how to add one.
 //
 // # Commands take effect once
 //

@@ -43,7 +43,7 @@ func (h *expressHistory) apply(body any) Result {
 }
 
 func (h *expressHistory) applyCommand(c *Command) Result {
-	batch := &Batch{Version: VersionOf(c), Term: 1, StampMs: int64(h.b.now), Commands: []*Command{c}}
+	batch := &Batch{Version: VersionNewest, Term: 1, StampMs: int64(h.b.now), Commands: []*Command{c}}
 	raw, err := batch.MarshalVT()
 	if err != nil {
 		h.t.Fatal(err)

@@ -251,11 +251,11 @@ func TestExpress_IsHeldAfterARestoreUntilReconciled(t *testing.T) {
 	b, mandate := withMandate(t)
 	c := b.debiting(mandate, 10_00)
 	paid := b.settled(b.express(c, ReasonNone))
-	b.must(Done, &command.BumpEpoch{Restored: true})
+	gap := b.restoreAfter(minute)
 	b.must(Held, b.debiting(mandate, 1))
 	b.must(Held, b.refunding(paid, 1))
 	b.must(Exists, c)
-	b.must(Done, &command.Reconciled{UntilMs: int64(b.now), Reason: "restored", Operator: "ann"})
+	b.must(Done, covering(gap))
 	b.debit(mandate, 1, ReasonNone)
 }
 

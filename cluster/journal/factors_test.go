@@ -383,9 +383,6 @@ func TestPasskey_TheCounterOfASyncedOneProvesNothing(t *testing.T) {
 	in.Synced = true
 	b.must(Done, in)
 	b.must(FactorUsed, in)
-	if version := VersionOf(wrap(named("command", "reset"), &command.ResetPassword{Passkey: in})); version != VersionDecisions {
-		t.Errorf("a reset by a synced passkey needs version %d", version)
-	}
 }
 
 func TestPasskey_CannotPayAfterItWasRemoved(t *testing.T) {
@@ -631,7 +628,7 @@ func recordFactors(t *testing.T) {
 
 func TestPasskey_LargeIDsAndKeysNeedTheirVersion(t *testing.T) {
 	limits := DefaultLimits()
-	b := newBank(t, limits)
+	b := newBankOfVersion(t, limits, VersionSignIn)
 	long := string(bytes.Repeat([]byte("k"), limits.CredentialBytes))
 	longID, longKey := enrolment(long, 0, 1), enrolment("rsa", 0, 2)
 	longID.PublicKey, longKey.PublicKey = []byte("key"), make([]byte, 528)

@@ -216,7 +216,7 @@ func recordOn(t *testing.T, from, to string, play func(b *bank, apply func(body 
 		t.Helper()
 		b.count++
 		cmd := wrap(named(strings.TrimPrefix(to, fixture+"-"), string(rune(b.count))), body)
-		batch := &Batch{Version: VersionOf(cmd), Term: 1, StampMs: int64(b.now), Commands: []*Command{cmd}}
+		batch := &Batch{Version: VersionNewest, Term: 1, StampMs: int64(b.now), Commands: []*Command{cmd}}
 		contents, err := batch.MarshalVT()
 		if err != nil {
 			t.Fatal(err)

@@ -164,13 +164,6 @@ func (m *Machine) releaseHold(c *command.ReleaseHold, out *Result) {
 	}
 }
 
-func releaseHoldNeeds(c *command.ReleaseHold) versions {
-	if c.GetAlone() {
-		return knownFrom(VersionRestore)
-	}
-	return requestNeeds(c)
-}
-
 func (m *Machine) endHold(act Act) {
 	m.needs(VersionArchive)
 	r := &m.reconciliation

@@ -26,8 +26,8 @@ func TestAHostsReferenceIsKeptFoundAndPrunedWithItsPayment(t *testing.T) {
 	b := newBank(t, DefaultLimits())
 	plain, first := b.inDoubt(1), b.inDoubt(2)
 	b.must(Done, numbered(plain, approved, executor, "not a number"))
-	if p := b.state(plain, StateSettled); p.HostReference != "" || b.m.Needs() >= VersionArchive {
-		t.Errorf("a malformed number is kept as %q, and the journal needs version %d", p.HostReference, b.m.Needs())
+	if p := b.state(plain, StateSettled); p.HostReference != "" {
+		t.Errorf("a malformed number is kept as %q", p.HostReference)
 	}
 	b.must(Done, numbered(first, inDoubt, executor, number))
 	b.m, b.store = restored(t, b.m, b.store, DefaultLimits())
@@ -60,8 +60,8 @@ func TestAHostsReferenceIsIgnoredUntilAllCoordinatorsKnowIt(t *testing.T) {
 	id := b.inDoubt(1)
 	c := wrap(named("command", "old"), numbered(id, approved, command.Source_SOURCE_EXECUTOR, "631500000001"))
 	_, _, err := b.m.Apply(b.term, &Batch{Version: VersionArchive - 1, Term: b.term, StampMs: int64(b.now), Commands: []*Command{c}}, nil, nil)
-	if p := b.state(id, StateSettled); err != nil || p.HostReference != "" || KindSince(c) != Version {
-		t.Errorf("%q, known since %d, %v", p.HostReference, KindSince(c), err)
+	if p := b.state(id, StateSettled); err != nil || p.HostReference != "" {
+		t.Errorf("%q, %v", p.HostReference, err)
 	}
 }
 

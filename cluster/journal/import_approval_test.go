@@ -30,6 +30,7 @@ func newBankWithGuardedImports(t *testing.T) *bank {
 
 func TestImportApproval_RequestAndApprovalLastUntilTheNextNight(t *testing.T) {
 	b := newBankWithGuardedImports(t)
+	b.version = VersionSafeguards // listing has no Changes
 	approved := func(n int, want bool) {
 		t.Helper()
 		if got := b.m.ApprovalOfChange(nil, numberedDigest(-n), b.now) != nil; got != want {

@@ -189,17 +189,6 @@ func TestMove_NeedsApprovalEitherWay(t *testing.T) {
 	}
 }
 
-func TestMove_WaitsForTheUpgrade(t *testing.T) {
-	f := func(c *command.PutCustomer, waits bool) {
-		t.Helper()
-		if since := KindSince(&Command{Body: &command.Command_PutCustomer{PutCustomer: c}}); (since == VersionProvider) != waits {
-			t.Errorf("%v is known since %d", c.SignIn, since)
-		}
-	}
-	f(movingAway(), true)
-	f(movingBack("p"), false)
-}
-
 func TestProtections_AMoveIsKept(t *testing.T) {
 	b := importedBank(t, 0)
 	b.goBack("move", movingAway())

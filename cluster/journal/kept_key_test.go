@@ -30,12 +30,6 @@ func TestKeptKey_OutlivesRotationResealAndRestore(t *testing.T) {
 	}
 }
 
-func TestKeptKey_WaitsForAllCoordinators(t *testing.T) {
-	if since := KindSince(&Command{Body: &command.Command_KeepKey{KeepKey: &command.KeepKey{}}}); since != VersionArchive {
-		t.Errorf("coordinators of version %d would drop the key", since)
-	}
-}
-
 const fixtureKeptKey = "testdata/journal-v20-kept-key"
 
 // As with TestRecordedJournalsReplay: if this fails, do not record again.

@@ -64,7 +64,10 @@ func (m *Machine) resolveLost(c *command.ResolveLost, out *Result) {
 	act.Detail = lostDecisionDetail(c)
 	if m.awaitApproval(&act, out) {
 		if out.Verdict == Done {
-			m.needs(max(VersionRestore, resolveLostNeeds(c).known))
+			m.needs(VersionRestore)
+			if c.UnbookedUntilMs != 0 {
+				m.needs(VersionBacklog)
+			}
 		}
 		return
 	}

@@ -267,9 +267,6 @@ func (m *Machine) allowImport(c *command.AllowImport, out *Result) {
 	m.audit(act)
 }
 
-// importMandatesNeeds is for agreements that are cut short, which earlier batches pass over.
-func importMandatesNeeds(*command.ImportMandates) versions { return effectiveFrom(VersionDecisions) }
-
 // importMandates puts the new agreements of a page into force, and passes over the others. NotAllowed means that the file is not
 // allowed, and ConsentDiffers that the page is neither its first nor the one that is due.
 func (m *Machine) importMandates(c *command.ImportMandates, out *Result) {

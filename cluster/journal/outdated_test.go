@@ -129,7 +129,7 @@ func TestOutdated_TargetsAndActivations(t *testing.T) {
 }
 
 func TestRequests_OfAllKindsAreListedAndApprovedDuringAnUpgrade(t *testing.T) {
-	b := newBank(t, DefaultLimits())
+	b := newBankOfVersion(t, DefaultLimits(), VersionRush)
 	for _, c := range []any{ruling(true, "ann"), b.doubting(), b.askingForLevel(0), b.askingForPlan(0), recovery()} {
 		b.beforeDecisions(wrap(named("request", string(rune(b.m.baseline().lastAct))), c))
 	}

@@ -55,10 +55,6 @@ func (m *Machine) changeLocks(p *partnerRecord, c *command.LockPartner, out *Res
 // an earlier request with the same key, so that a repeat gets its true outcome.
 func (p *partnerRecord) locked() bool { return p.Lock.At != 0 || p.withdrawn }
 
-func lockNeeds(c *command.LockPartner) versions {
-	return effectiveFrom(VersionRevisions).atLeast(blockNeeds(c).known)
-}
-
 func unlockKey(id PartnerID) []byte {
 	return binary.BigEndian.AppendUint32([]byte{keyBlockList, 'u'}, uint32(id))
 }

@@ -96,8 +96,8 @@ func TestPartnerLock_CancelsItsCampaignsAndNoOthers(t *testing.T) {
 func TestPartnerLock_AnOlderBatchTakesCertificatesAwayAsItDid(t *testing.T) {
 	b, mandate := withMandate(t)
 	old := &Batch{Version: VersionQueue, Term: 1, Commands: []*Command{wrap(named("command", "old"), withoutCertificate())}}
-	if results, _, err := b.m.Apply(1, old, nil, nil); err != nil || results[0].Verdict != Done || b.m.Needs() >= VersionSecurity {
-		t.Fatal(results, err, b.m.Needs())
+	if results, _, err := b.m.Apply(1, old, nil, nil); err != nil || results[0].Verdict != Done {
+		t.Fatal(results, err)
 	}
 	b.debit(mandate, 10, ReasonNone)
 }

@@ -44,9 +44,6 @@ func TestRefusedMeansNotCharged_NotFoundIsCertainFromTheMomentThatTheCallIsTooLa
 	}
 	q.Expires = 0
 	b.absent(q, AbsenceNoExpiry)
-	if c := wrap(nil, late); KindSince(c) != VersionArchive {
-		t.Errorf("a node of version %d would ignore the expiry", KindSince(c))
-	}
 }
 
 func TestRule7_AJournalThatIsAheadOfTheClockMakesNothingCertain(t *testing.T) {

@@ -41,9 +41,6 @@ func TestBoundConsent_OneAssertionSignsInAndPaysOnce(t *testing.T) {
 
 	b.m, b.store = restored(t, b.m, b.store, DefaultLimits())
 	b.must(FactorUsed, in)
-	if b.m.Needs() != VersionRush {
-		t.Errorf("a snapshot needs version %d", b.m.Needs())
-	}
 }
 
 func TestSignInByPasskey_ChecksEveryField(t *testing.T) {
@@ -93,7 +90,7 @@ func TestOutMeansOut_AnAssertionSignsInAtMostOnceAndNotAfterASignOut(t *testing.
 		apply := func(body any) Result {
 			b.count++
 			c := wrap(named("command", string(rune(b.count))), body)
-			results, _, err := b.m.Apply(1, &Batch{Version: VersionOf(c), Term: 1, StampMs: int64(b.now), Commands: []*Command{c}}, nil, nil)
+			results, _, err := b.m.Apply(1, &Batch{Version: VersionNewest, Term: 1, StampMs: int64(b.now), Commands: []*Command{c}}, nil, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -73,11 +73,7 @@ func TestAnotherPerson_InheritsNothingButABlock(t *testing.T) {
 	}
 	b.must(Done, &command.BlockCustomer{Customer: 1, On: true, Reason: "fraud", Operator: "test"})
 
-	b.m.newest = VersionDiffers // what the commands above need would hide what this one does
 	b.must(Done, carol(command.Person_PERSON_OTHER))
-	if b.m.newest != VersionCores {
-		t.Error("earlier versions would take the snapshot")
-	}
 	b.m, b.store = restored(t, b.m, b.store, DefaultLimits())
 	if a, _ := b.m.Access(1); a != (Access{Epoch: epochsPerPerson, Ended: true, Blocked: true}) {
 		t.Errorf("the access is %+v", a)

@@ -68,7 +68,7 @@ func TestEverythingIsBounded_Policy(t *testing.T) {
 }
 
 func TestPolicy_RedirectShareStaysUntilItIsSetAgain(t *testing.T) {
-	b := newBank(t, DefaultLimits())
+	b := newBankOfVersion(t, DefaultLimits(), VersionMandates)
 	f := func(share uint32, verdict Verdict, want uint16, needs uint32) {
 		t.Helper()
 		put := policy(b.m.Policy().Version)
@@ -89,16 +89,10 @@ func TestPolicy_RedirectShareStaysUntilItIsSetAgain(t *testing.T) {
 	f(RedirectShareMax, Done, RedirectShareMax, VersionMandates)
 }
 
-func TestPolicy_RedirectShareWaitsForTheUpgrade(t *testing.T) {
+func TestPolicy_RedirectShareIsIgnoredInAnOldBatch(t *testing.T) {
 	put := policy(0)
 	c := wrap(named("command", "1"), put)
-	if since := KindSince(c); since != Version {
-		t.Errorf("a policy without the share needs version %d", since)
-	}
 	put.RedirectShare = 300
-	if KindSince(c) != VersionMandates || VersionOf(c) != VersionMandates {
-		t.Errorf("with the share it is known since %d and needs a batch of %d", KindSince(c), VersionOf(c))
-	}
 	b := newBank(t, DefaultLimits())
 	results, _, err := b.m.Apply(b.term, &Batch{Version: VersionCores, Term: b.term, StampMs: int64(b.now), Commands: []*Command{c}}, nil, nil)
 	if err != nil || results[0].Verdict != Done || b.m.Policy().RedirectShare != 0 {
@@ -123,9 +117,6 @@ func TestPolicy_MoreSeatsWaitOnlyWhileApprovalIsOn(t *testing.T) {
 	f(newBank(t, DefaultLimits()), raising(0), 0)
 	f(newGuardedBank(t), policy(0), 0)
 	f(newGuardedBank(t), raising(0), 1)
-	if KindSince(withBody(raising(0))) != VersionSafeguards {
-		t.Error("an earlier version would apply it at once")
-	}
 }
 
 // As with TestRecordedJournalsReplay: if this fails, do not record again.

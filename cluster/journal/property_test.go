@@ -380,7 +380,7 @@ func (c *commandGenerator) walk(steps int, see func(step)) []entry {
 			cmd = c.command()
 		}
 		s := step{cmd: cmd, batchTerm: c.term, entryTerm: entryTerm, before: paymentsOf(m), access: accessOf(m), m: m}
-		b := &Batch{Version: VersionOf(cmd), Term: c.term, StampMs: int64(c.now), Commands: []*Command{cmd}}
+		b := &Batch{Version: VersionNewest, Term: c.term, StampMs: int64(c.now), Commands: []*Command{cmd}}
 		results, changes, err := m.Apply(entryTerm, b, nil, nil)
 		if err != nil {
 			t.Fatal(err)

@@ -326,22 +326,6 @@ func TestProviderCustomers_AreCountedThroughMovesAndRemovals(t *testing.T) {
 	f(leaving(1), 0)
 }
 
-func TestVersions_WhatOlderCoordinatorsWouldMisreadWaitsForTheProvidersVersion(t *testing.T) {
-	f := func(c *Command, version uint32) {
-		t.Helper()
-		if KindSince(c) != VersionProvider || VersionOf(c) != version {
-			t.Errorf("%T is known since %d, in a batch of version %d", c.Body, KindSince(c), VersionOf(c))
-		}
-	}
-	f(wrap(nil, returning(morning)), VersionProvider)
-	f(wrap(nil, &command.Freeze{ByProvider: true}), VersionProvider)
-	f(wrap(nil, recoveryAtProvider()), VersionIdentity)
-	// Until then no customer is the provider's, so the setting must not stop passkeys during the upgrade.
-	if got := KindSince(wrap(nil, &command.SignInByPasskey{BesideProvider: true})); got != VersionSignIn {
-		t.Errorf("a passkey beside the provider is known since %d", got)
-	}
-}
-
 // atProvider draws a command about a customer of the identity provider.
 func (c *commandGenerator) atProvider(who uint64) any {
 	switch c.number(0, 9, "provider") {

@@ -61,13 +61,6 @@ func (m *Machine) Listed(id PaymentID) (listed, open bool) {
 	return slices.ContainsFunc(m.contradictionsOf[id], func(i int) bool { return m.contradictions[i].Operator != byRecheck }), m.Disputed(id)
 }
 
-func recheckNeeds(c *command.Recheck) versions {
-	if c.GetFailingSinceMs() != 0 || c.GetApproved() || c.GetConfirmed() {
-		return effectiveFrom(VersionArchive)
-	}
-	return firstVersion
-}
-
 // recheck replaces an entry of the schedule by the next one, if there is to be one. The payment may have been pruned.
 func (m *Machine) recheck(c *command.Recheck, out *Result) {
 	if len(c.GetPaymentId()) != len(PaymentID{}) {

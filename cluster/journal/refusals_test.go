@@ -84,7 +84,7 @@ func TestAtMostOneDebit_RepeatedCommandsChangeNothingAndAreAnswered(t *testing.T
 			if want.Verdict == Done {
 				want.Verdict = Repeated
 			}
-			b := &Batch{Version: VersionOf(s.cmd), Term: s.batchTerm, StampMs: int64(m.Now()), Commands: []*Command{s.cmd}}
+			b := &Batch{Version: VersionNewest, Term: s.batchTerm, StampMs: int64(m.Now()), Commands: []*Command{s.cmd}}
 			again, changes, err := m.Apply(s.entryTerm, b, nil, nil)
 			if err != nil || len(changes) > 0 || factsOf(t, m) != was {
 				t.Fatalf("%v came again: %v, changes %v", s.cmd, err, changes)

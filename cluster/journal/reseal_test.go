@@ -63,9 +63,6 @@ func TestWebhookSecret_SurvivesASnapshotAndIsResealed(t *testing.T) {
 	if p, _ := m.Partner(1); string(p.WebhookSecretSealed) != "new" || p.DebitsPerSecond != 7 || p.WebhooksDisabled {
 		t.Errorf("%+v", p)
 	}
-	if KindSince(&Command{Body: &command.Command_PutPartner{PutPartner: put}}) != VersionSignIn {
-		t.Error("an older coordinator would drop the secret")
-	}
 }
 
 func TestSymmetricWebhooks_NeedTheSecretAndSurviveASnapshot(t *testing.T) {
@@ -78,9 +75,6 @@ func TestSymmetricWebhooks_NeedTheSecretAndSurviveASnapshot(t *testing.T) {
 	m, _ := restored(t, b.m, b.store, DefaultLimits())
 	if p, _ := m.Partner(1); !p.SymmetricWebhooks || p.FinalWebhooks {
 		t.Errorf("%+v", p)
-	}
-	if KindSince(&Command{Body: &command.Command_PutPartner{PutPartner: put}}) != VersionArchive {
-		t.Error("an older coordinator would drop the setting")
 	}
 	b.must(Done, partner(1))
 	if p, _ := b.m.Partner(1); p.SymmetricWebhooks {

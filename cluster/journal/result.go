@@ -36,7 +36,7 @@ const (
 	Rejected               // Express, Book: the payment is stored as rejected, with its reason; no seat was taken
 	OverLimit              // Authorise: the payment exceeds a limit of the bank, or the customer's own daily limit
 	Held                   // Express: the journal was restored from a backup, and its Hold has not ended. Accept, Book: not at this time
-	NotUpgraded            // the cluster has nodes that do not know the command yet; see VerdictBeforeUpgrade
+	NotUpgraded            // the cluster has nodes that do not know the command yet; see KindSince
 	PartnerLocked          // operators have locked the partner, or taken away its last certificate
 	FactorNeeded           // ResetPassword: the code is right, and needs a second factor
 

@@ -172,18 +172,7 @@ func (s *scenario) flush() {
 	if len(s.batch) == 0 {
 		return
 	}
-	batch := &Batch{Version: Version, Term: s.b.term, StampMs: int64(s.b.now), Commands: s.batch}
-	for _, c := range s.batch {
-		if c.GetSettle().GetDiffers() {
-			batch.Version = max(batch.Version, VersionDiffers)
-		}
-		if KindSince(c) == VersionCores || c.GetBumpEpoch().GetRestored() {
-			batch.Version = max(batch.Version, VersionCores)
-		}
-		if VersionOf(c) == VersionBacklog {
-			batch.Version = VersionBacklog
-		}
-	}
+	batch := &Batch{Version: VersionNewest, Term: s.b.term, StampMs: int64(s.b.now), Commands: s.batch}
 	results, changes, err := s.b.m.Apply(s.entryTerm, batch, nil, nil)
 	if err != nil {
 		fmt.Fprintf(&s.out, "error: %v\n", err)
@@ -305,9 +294,12 @@ func (s *scenario) body(verb string, w words) any {
 		}
 		return &command.Prune{FinishedBeforeMs: ago("finished"), IdempotencyBeforeMs: ago("keys"), OutboxBeforeMs: ago("outbox")}
 	case "bump-epoch":
-		return &command.BumpEpoch{Restored: w.at(0) == "restored"}
+		if w.at(0) == "restored" {
+			return &command.BumpEpoch{Restored: true, RestoredAtMs: int64(s.b.now + second)}
+		}
+		return &command.BumpEpoch{}
 	case "reconciled":
-		return &command.Reconciled{UntilMs: int64(s.b.now) - 60_000*w.number("minutes-ago", 0), Reason: "daily", Operator: "ann"}
+		return covering(Span{s.b.now - day, s.b.now - minute*Millis(w.number("minutes-ago", 0))})
 	case "file":
 		d := &command.Difference{Reference: w.at(0), Said: w.at(1)}
 		if !ValidReference(d.Reference) {

@@ -1,11 +1,5 @@
 package journal
 
-import (
-	"google.golang.org/protobuf/proto"
-
-	"netbank/cluster/journal/command"
-)
-
 // SecurityNotice is what the message about an event needs, and the journal may no longer have when it is sent.
 type SecurityNotice struct {
 	PhoneSealed []byte // as before the event, so a replaced phone is told
@@ -36,13 +30,4 @@ func (m *Machine) attachNotice(e *Event, passkey string) {
 	if c, _ := m.record(e.Customer); len(c.PhoneSealed) > 0 {
 		e.notice = string(appendText(appendText(appendText(nil, string(c.PhoneSealed)), c.Locale), passkey))
 	}
-}
-
-// noticeNeeds returns the batch version for a customer's command that may call emitNotice.
-func noticeNeeds(body proto.Message) uint32 {
-	switch body.(type) {
-	case *command.ReplacePassword, *command.ResetPassword, *command.Freeze, *command.PutPasskey, *command.DropPasskey, *command.SetDailyLimit:
-		return VersionDecisions
-	}
-	return Version
 }

@@ -175,7 +175,7 @@ func TestStatement_BeginsWithTheUpgrade(t *testing.T) {
 	b.midnight()
 	b.pass(hour)
 	old := &Batch{Version: VersionArchive - 1, Term: b.term, Commands: []*Command{wrap(named("old", "start"), startingStatements())}}
-	if _, _, err := b.m.Apply(b.term, old, nil, nil); err != nil || b.m.KeepsStatements() || b.m.Needs() >= VersionArchive {
+	if _, _, err := b.m.Apply(b.term, old, nil, nil); err != nil || b.m.KeepsStatements() {
 		t.Fatalf("an older batch has begun statements: %v", err)
 	}
 	b.must(Done, startingStatements())

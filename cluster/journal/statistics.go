@@ -193,8 +193,6 @@ func (m *Machine) recordMinute(c *command.RecordMinute, out *Result) {
 	}
 }
 
-func minuteNeeds(*command.RecordMinute) versions { return effectiveFrom(VersionSaleDay) }
-
 // closeMinute moves the counts of a minute that has ended to the Store.
 func (m *Machine) closeMinute() {
 	s := &m.statistics

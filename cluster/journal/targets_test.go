@@ -313,7 +313,7 @@ func TestAuditForgetsTheOldestEntries(t *testing.T) {
 
 // A version that does not know targets must be able to read snapshots without targets.
 func TestSnapshotUsesTheOldestVersionThatCanHoldIt(t *testing.T) {
-	b := newBank(t, DefaultLimits())
+	b := newBankOfVersion(t, DefaultLimits(), Version)
 	f := func(want byte) {
 		t.Helper()
 		if got := snapshotOf(t, b.m).Bytes()[len(snapshotMagic)+1]; got != want {

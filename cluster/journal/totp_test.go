@@ -126,7 +126,7 @@ func TestTOTPMax_IsIgnoredInEarlierVersions(t *testing.T) {
 }
 
 func TestTOTPMax_SurvivesASnapshot_WhichEarlierVersionsCanReadADayLater(t *testing.T) {
-	b := newBank(t, DefaultLimits())
+	b := newBankOfVersion(t, DefaultLimits(), VersionTOTP)
 	version := func(want uint16) {
 		t.Helper()
 		if got := binary.BigEndian.Uint16(snapshotOf(t, b.m).Bytes()[len(snapshotMagic):]); got != want {

@@ -149,8 +149,6 @@ func (m *Machine) enter(c *command.Enter, out *Result) {
 	}
 }
 
-func enterNeeds(*command.Enter) versions { return effectiveFrom(VersionSaleDay) }
-
 // enterVisitor lets in a visitor without a payment, who has only a sealed ticket with the time of the first visit. Only
 // journals of older versions, in which tickets took turns, contain this command.
 func (m *Machine) enterVisitor(since Millis, out *Result) {

@@ -14,6 +14,7 @@
 //	liveness.go         which nodes are up; workers that stay down are removed
 //	certificates.go     issue and renewal of nodes' certificates
 //	duplicate.go        a copy of a coordinator does not get its address
+//	old_release.go      a node neither starts among coordinators that are too old, nor uses their votes
 //	ca_rotation.go      replacement of the CA in three commits
 //	report*.go          status reports between the leader and its followers
 //	status.go           the list of nodes for operators

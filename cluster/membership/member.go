@@ -116,6 +116,10 @@ func Open(ctx context.Context, c Config) (*Member, error) {
 	if err != nil {
 		return nil, classify(ErrListen, err)
 	}
+	if err := mb.refuseOldCluster(ctx); err != nil {
+		mb.port.Close()
+		return nil, err
+	}
 	c.Logger.Info("this node belongs to a cluster", "cluster", c.Cluster, "node", mb.ID(), "role", mb.id.credentials.Subject().Role.String(), "peer", c.PeerAdvertise, "members", len(mb.id.List.Members))
 	return mb, nil
 }
@@ -178,7 +182,7 @@ func (mb *Member) configure(c *cluster.Config) error {
 		c.Coordinators = func() []journal.NodeID { return mb.members.Load().ids() }
 		return nil
 	}
-	transport, err := mb.port.RaftTransport(peer.RaftConfig{})
+	transport, err := mb.port.RaftTransport(peer.RaftConfig{Admit: mb.admitToRaft})
 	if err != nil {
 		return err
 	}

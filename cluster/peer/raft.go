@@ -12,6 +12,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"netbank/cluster/journal"
 )
 
 const (
@@ -31,6 +33,8 @@ type RaftConfig struct {
 	// Logger receives Raft's messages about its connections. nil means that those of level Warn and above go to
 	// Config.Logger.
 	Logger hclog.Logger
+	// Admit is called for each connection that Raft has dialled, before it is used. An error fails the dial. It may be nil.
+	Admit func(context.Context, journal.NodeID) error
 }
 
 // RaftTransport returns the transport with which Raft reaches the other coordinators. There can be only one at a time;
@@ -48,7 +52,7 @@ func (p *Port) RaftTransport(cfg RaftConfig) (raft.Transport, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.New(&hclog.LoggerOptions{Name: "raft-net", Level: hclog.Warn, Output: logLines{p.log}, DisableTime: true})
 	}
-	layer := &raftLayer{port: p, name: nodeAddr(Name(self.Node)), conns: make(chan net.Conn)}
+	layer := &raftLayer{port: p, name: nodeAddr(Name(self.Node)), conns: make(chan net.Conn), admit: cfg.Admit}
 	layer.open, layer.close = context.WithCancel(context.Background())
 	old := p.raft.Load()
 	if old != nil && !old.isClosed() || !p.raft.CompareAndSwap(old, layer) {
@@ -65,7 +69,8 @@ type raftLayer struct {
 	port  *Port
 	name  nodeAddr
 	conns chan net.Conn
-	open  context.Context // until Close
+	admit func(context.Context, journal.NodeID) error // may be nil
+	open  context.Context                             // until Close
 	close context.CancelFunc
 }
 
@@ -122,7 +127,7 @@ func (l *raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net
 	defer cancel()
 	defer context.AfterFunc(l.open, cancel)()
 	for !l.isClosed() {
-		c, err := l.port.Dial(ctx, node, ALPNRaft)
+		c, err := l.dialAdmitted(ctx, node)
 		switch {
 		case err == nil && l.isClosed(): // nobody else would close a connection that was dialled during Close
 			c.cut()
@@ -140,6 +145,18 @@ func (l *raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net
 		}
 	}
 	return nil, ErrClosed
+}
+
+func (l *raftLayer) dialAdmitted(ctx context.Context, node journal.NodeID) (*Conn, error) {
+	c, err := l.port.Dial(ctx, node, ALPNRaft)
+	if err != nil || l.admit == nil {
+		return c, err
+	}
+	if err := l.admit(ctx, node); err != nil {
+		c.cut()
+		return nil, err
+	}
+	return c, nil
 }
 
 // nodeAddr is a node's name as a net.Addr.

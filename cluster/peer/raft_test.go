@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -280,6 +281,25 @@ func TestPortServesOneRaftTransport(t *testing.T) {
 	if _, err := layer.Dial("10.0.0.1:80", time.Second); err == nil {
 		t.Fatal("Dial accepted an address that is not a node's name")
 	}
+}
+
+func TestRaftGetsNoConnectionToANodeThatIsNotAdmitted(t *testing.T) {
+	r := newFixture(t)
+	errTooOld := errors.New("too old")
+	admit := func(_ context.Context, node journal.NodeID) error {
+		if node == 2 {
+			return errTooOld
+		}
+		return nil
+	}
+	one := r.port(1, Coordinator)
+	for _, p := range []*Port{one, r.port(2, Coordinator), r.port(3, Coordinator)} {
+		defer closeTransport(t, must(p.RaftTransport(RaftConfig{Admit: admit})))
+	}
+	if _, err := one.raft.Load().Dial("node-2", time.Minute); !errors.Is(err, errTooOld) {
+		t.Errorf("Dial = %v", err)
+	}
+	must(one.raft.Load().Dial("node-3", time.Minute)).Close()
 }
 
 // Raft pauses for up to ten seconds after several failed attempts, so a node that comes back must be found by one that is

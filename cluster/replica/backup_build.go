@@ -217,11 +217,10 @@ func (r *restore) entries() ([]*raft.Log, error) {
 	}, slices.Chunk(rest, restoredCommandsMax))
 	entries := make([]*raft.Log, 0, len(all))
 	for i, commands := range all {
-		batch := &journal.Batch{Version: journal.VersionRestore, Term: r.Header.Term, Commands: commands}
+		batch := &journal.Batch{Version: journal.VersionNewest, Term: r.Header.Term, Commands: commands}
 		for _, c := range commands {
 			c.Id = make([]byte, len(journal.CommandID{}))
 			rand.Read(c.Id) // never fails
-			batch.Version = max(batch.Version, journal.VersionOf(c))
 		}
 		text, err := batch.MarshalVT()
 		if err != nil {

@@ -277,7 +277,7 @@ func (r *Replica) Barrier(timeout time.Duration) (term uint64, err error) {
 // barrier returns an entry without commands. Raft has barriers of its own, but keeps them from the state machine. A
 // snapshot would then end at an index that nodes without the snapshot do not count as applied.
 func barrier() []byte {
-	entry, _ := (&journal.Batch{Version: journal.Version}).MarshalVT() // a number can always be encoded
+	entry, _ := (&journal.Batch{Version: journal.VersionPreviousRelease}).MarshalVT() // a number can always be encoded
 	return entry
 }
 

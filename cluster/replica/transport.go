@@ -233,8 +233,7 @@ func (l *fencedTransport) answer(rpc raft.RPC, question []byte) {
 	}()
 }
 
-// askedToLead, as the term of a hello, asks whether the receiver could lead without the sender. Earlier versions ignore it,
-// and so say no.
+// askedToLead, as the term of a hello, asks whether the receiver could lead without the sender.
 const askedToLead = 1
 
 // question returns the message that carries this node's hello.

@@ -49,8 +49,7 @@ type Identity struct {
 	Incarnation uint64
 	HighestTerm uint64
 	Reads       bool // it looks things up instead of sending calls
-	// Journal is the newest version of a batch (journal.VersionNewest) that the node understands. 0 is from a version that
-	// does not say so, and understands only the first one.
+	// Journal is the newest version of a batch (journal.VersionNewest) that the node understands.
 	Journal uint32
 }
 
@@ -59,7 +58,7 @@ type Welcomed struct {
 	Term    uint64
 	Levels  []uint64 // the load shedding state, one value for each class of calls
 	Journal uint32   // as in Identity
-	// WallMillis is the clock of the answering machine, in ms since 1970, for a node that reads. Earlier versions send 0.
+	// WallMillis is the clock of the answering machine, in ms since 1970, for a node that reads.
 	WallMillis int64
 }
 

@@ -284,18 +284,20 @@ groups:
           summary: 'Stored payments are at {{ $value | humanizePercentage }} of their bound, at which new ones are refused'
           action: 'Raise the bound now: netbank retention set --stored-max N --reason "more payments"'
       - alert: NetbankUpgradeUnfinished
-        expr: max by (job, bank) (netbank_journal_old_nodes) > 0
+        expr: >-
+          count by (job, bank) (count by (job, bank, version) (netbank_build_info)) > 1
+          or max by (job, bank) (netbank_journal_old_nodes) > 0
         for: 1h
         labels: {severity: info}
         annotations:
-          summary: Mandates, debits and refunds are off, because {{ $value }} nodes have an old version
-          action: netbank status names them. Upgrade each, or remove it if it is lost
+          summary: Some nodes run an older version than others, so new features may be off
+          action: netbank cluster status shows the versions. Upgrade each old node, or remove it if it is lost
       - alert: NetbankWorkerTooOld
         expr: max by (job, bank) (netbank_journal_refused_workers) > 0
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $value }} workers are refused, because their version is too old'
+          summary: '{{ $value }} nodes are refused, because their version is too old'
           action: netbank status names them. Upgrade netbank there, and on standby machines
       - alert: NetbankExpiresSoon
         # NetbankCertificateExpires has the nodes' own certificates. No join token lasts more than a week.

@@ -300,3 +300,20 @@ tests:
             exp_annotations:
               summary: netbank status has the warning settings-differ
               action: netbank status names the node, and says what to do
+  - name: an upgrade is unfinished while any node has another version, also with the same journal
+    interval: 1m
+    input_series:
+      - {series: 'netbank_build_info{instance="a",version="0.8.0"}', values: 1x100}
+      - {series: 'netbank_build_info{instance="b",version="0.7.0"}', values: 1x70 stale}
+      - {series: 'netbank_build_info{instance="b",version="0.8.0"}', values: _x71 1x29}
+      - {series: 'netbank_journal_old_nodes{instance="a"}', values: 0x100}
+    alert_rule_test:
+      - {alertname: NetbankUpgradeUnfinished, eval_time: 59m}
+      - alertname: NetbankUpgradeUnfinished
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: info}
+            exp_annotations:
+              summary: Some nodes run an older version than others, so new features may be off
+              action: netbank cluster status shows the versions. Upgrade each old node, or remove it if it is lost
+      - {alertname: NetbankUpgradeUnfinished, eval_time: 75m}

@@ -2799,8 +2799,8 @@ components:
         stopping: {type: boolean, description: "The node is being stopped in order, or has been."}
         left: {type: integer, description: "For a drained node, how many connections and payments it still has. Missing: not known, or balancers may not have noticed yet (--drain-notice)."}
         version: {type: string}
-        old: {type: boolean, description: "Mandates wait for its upgrade."}
-        refused: {type: boolean, description: "It is a worker whose version is too old for this cluster."}
+        old: {type: boolean, description: "New features wait for its upgrade."}
+        refused: {type: boolean, description: "Its version is too old for this cluster."}
         certificateEnd: {type: string, format: date-time}
         core: {$ref: '#/components/schemas/Core'}
         ready: {type: boolean, description: "Customers can be sent there. false with an empty notReady: an idle standby worker, or not known."}
@@ -3024,8 +3024,8 @@ components:
           description: Nodes whose version is too old. Missing if this node knows of none.
           additionalProperties: false
           properties:
-            old: {type: array, items: {type: integer}, description: "They keep mandates, debits and refunds off. A follower knows only of its leader."}
-            refused: {type: array, items: {type: integer}, description: "Workers that this node turns away, because the bank has mandates or customers of an identity provider."}
+            old: {type: array, items: {type: integer}, description: "They keep new features off. A follower knows only of its leader."}
+            refused: {type: array, items: {type: integer}, description: "Nodes that this node turns away, because their version is too old."}
         proposals:
           type: array
           description: Decisions about payments that wait for a second operator.

@@ -80,7 +80,7 @@ type ClusterNode struct {
 	Known   bool
 	// Version is the program's version, as in Config.Version; empty: not known.
 	Version string
-	// Old says that mandates wait for this node's upgrade, and Refused that it is a worker which came too late for that.
+	// Old says that new features wait for this node's upgrade, and Refused that its version is too old for the cluster.
 	Old, Refused bool
 	// CertificateEnd is when the node's certificate expires; zero: not known, or there is none.
 	CertificateEnd time.Time

@@ -314,7 +314,7 @@ func adviseVersions(m *Members) {
 		}
 	}
 	if len(old) > 0 {
-		addAdvice(m, phrase.New("advice.mandates-wait", "nodes", api.NodesOf(old)), "")
+		addAdvice(m, phrase.New("advice.upgrade", "nodes", api.NodesOf(old)), "")
 	}
 	if len(versions) > 1 {
 		addAdvice(m, phrase.New("advice.versions", "n", len(versions), "versions", strings.Join(versions, "; ")), "")

@@ -79,7 +79,7 @@ var table = []Row{
 	row("worker-down", Note, Cluster, "advice.worker-down"),
 	row("worker-too-old", Warning, Cluster, "advice.worker-old", "advice.upgrade-workers"),
 	row("node-drained", Note, Cluster, "advice.node-drained"),
-	row("upgrade-unfinished", Note, Cluster, "advice.versions", "advice.upgrade", "advice.mandates-wait"),
+	row("upgrade-unfinished", Note, Cluster, "advice.versions", "advice.upgrade"),
 	row("no-join-token", Warning, Cluster, "node.join-token"),
 	row("scale-in-due", Note, Cluster, "advice.scale-in"),
 

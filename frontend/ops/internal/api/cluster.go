@@ -65,8 +65,8 @@ type Node struct {
 	Applied        *uint64     `json:"applied,omitempty"`
 	Lag            *uint64     `json:"lag,omitempty"`
 	Version        string      `json:"version,omitempty"`
-	Old            bool        `json:"old,omitempty"`     // mandates wait for its upgrade
-	Refused        bool        `json:"refused,omitempty"` // a worker that is too old for this cluster
+	Old            bool        `json:"old,omitempty"`     // new features wait for its upgrade
+	Refused        bool        `json:"refused,omitempty"` // it is too old for this cluster
 	CertificateEnd *time.Time  `json:"certificateEnd,omitempty"`
 	Core           *CoreStatus `json:"core,omitempty"`     // its own connection to the core
 	Draining       *time.Time  `json:"draining,omitempty"` // since when no customers are to be sent there

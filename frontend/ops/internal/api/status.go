@@ -237,8 +237,8 @@ func (s *Status) Well() bool { return s.VerdictLevel == verdict.Good }
 
 // Upgrade names the nodes whose version is too old.
 type Upgrade struct {
-	Old     []uint32 `json:"old,omitempty"`     // they keep mandates, debits and refunds off; a follower knows only of its leader
-	Refused []uint32 `json:"refused,omitempty"` // workers that this node turns away
+	Old     []uint32 `json:"old,omitempty"`     // they keep new features off; a follower knows only of its leader
+	Refused []uint32 `json:"refused,omitempty"` // nodes that this node turns away
 }
 
 // Advice says which nodes are to be upgraded, and why.

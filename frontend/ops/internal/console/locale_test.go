@@ -86,7 +86,7 @@ func TestPhrasesAreTranslatedFromTheirKeys(t *testing.T) {
 	f(chinese, nil, "")
 	f(chinese, drained, "节点 2 自 2026-11-11T00:00:00+08:00 起已摘流：&lt;b&gt;`x` {n}。恢复流量之前它不接收客户。")
 	f(english, drained, "Node 2 has been drained since 2026-11-11T00:00:00+08:00: &lt;b&gt;`x` {n}. It gets no customers until it is undrained.")
-	f(chinese, phrase.New("advice.mandates-wait", "nodes", api.NodesOf([]uint32{2, 3})), "代扣授权功能等待以下节点升级：节点 2、节点 3。")
+	f(chinese, phrase.New("advice.upgrade", "nodes", api.NodesOf([]uint32{2, 3})), "升级完成之前，新功能不可用。尚未升级：节点 2、节点 3。请逐一升级，已丢失的节点请移除。")
 	f(chinese, &phrase.Phrase{Key: "verdict.well", Text: "Reworded"}, "付款正常")
 	newer := &phrase.Phrase{Key: "of-a-newer-node", Text: "<b> `<i>"}
 	f(chinese, newer, `<span lang="en">&lt;b&gt; <code>&lt;i&gt;</code></span>`)
