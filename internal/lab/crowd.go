@@ -17,7 +17,7 @@ import (
 // DemoPayee is an account at another bank.
 const DemoPayee = "6228480000000000017"
 
-// Crowd sends customers to a running demo bank. Each pays once, and waits in line if there is one.
+// Crowd sends customers of the demo shop to a running demo bank. Each pays once, and waits in line if there is one.
 type Crowd struct {
 	runningBank
 	People    int     `help:"Number of customers. The first two demo customers, wang and smith, are left for you." default:"60"`
@@ -50,7 +50,8 @@ func (c *Crowd) Run() error {
 	if !(c.PerSecond > 0 && c.PerSecond <= crowdRateMax) {
 		return exit.Usage("--per-second is %v; it must be above 0 and at most %d", c.PerSecond, crowdRateMax)
 	}
-	d.Partner.NotificationURI = "" // usually nobody listens there, and the bank would try for three days
+	// As the shop's customers, they wait in the lane of whoever pays at the shop. The shop does not know their orders, and gets no webhooks.
+	d.Partner = asShop(d)
 	shop, err := flow.NewPartner(d, flow.Options{})
 	if err != nil {
 		return err

@@ -49,6 +49,11 @@ func AsHospital(p demo.Partner) demo.Partner {
 	return p
 }
 
+// asShop returns the demo shop as the partner of a demo.json, without webhooks.
+func asShop(d *demo.Demo) demo.Partner {
+	return demo.Partner{URL: d.Partner.URL, CA: d.Partner.CA, Cert: "pki/" + shopCertFile, Key: "pki/" + shopKeyFile, RedirectURI: d.Shop.URL + "/return"}
+}
+
 // RehearsalFiles are the PEM files of a demo's certificate that none of its partners has. A demo of 0.5.0 or earlier lacks them.
 func RehearsalFiles(d *demo.Demo) (cert, key string) {
 	return d.Path("pki/" + rehearsalCert), d.Path("pki/" + rehearsalKey)
