@@ -37,7 +37,7 @@ func (n *Node) Ceiling(level uint32) int {
 }
 
 func (c *Config) sizing() sizing.Config {
-	return sizing.Config{Gate: c.Gate, Reserve: c.Reserve, Emergency: c.Emergency, AutoLimit: c.AutoLimit, AutoCeiling: c.AutoCeiling, Line: c.Line}
+	return sizing.Config{Gate: c.Gate, Reserve: c.Reserve, Emergency: c.Emergency, AutoCeiling: c.AutoCeiling, Line: c.Line}
 }
 
 // seatsPolicy returns what a stored policy says about seats, at the normal level.

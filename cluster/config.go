@@ -168,10 +168,8 @@ type Config struct {
 	// Reserve and Emergency are the gate's ceilings at the levels of these names: up to gate.CeilingMax. A ceiling
 	// lower than that of the level below, such as 0, counts as that one.
 	Reserve, Emergency int
-	// AutoLimit starts an adaptive limit at the seats that the stated capacity needs at the core's unloaded latency.
-	AutoLimit bool
-	// AutoCeiling derives the ceilings from the same two, unless the policy sets seats. Gate.Ceiling is then the lowest
-	// ceiling, and Reserve and Emergency, if not 0, also bound the levels below them.
+	// AutoCeiling derives the ceilings from the stated capacity and the core's unloaded latency, unless the policy sets seats.
+	// Gate.Ceiling is then the lowest ceiling, and Reserve and Emergency, if not 0, also bound the levels below them.
 	AutoCeiling bool
 	// CoreLimit is how long a call may be inside the core, counted from its write, before its seat is given to another:
 	// 1 s to 60 s; 0 means CoreLimitDefault. It must be the same on every node.
@@ -183,8 +181,6 @@ type Config struct {
 	// ReferenceRange, 0 to journal.ReferenceRanges-1, keeps this cluster's references apart from those of others on the same
 	// core. When this node leads, it moves a journal from a lower range to this one.
 	ReferenceRange int
-	// HoldPayments makes this node, while it leads, answer journal.Held to creates that may repeat what a restore has lost.
-	HoldPayments bool
 	// AcceptClock says that an operator has checked the machine's clock and accepts it, although it is far from the
 	// journal's last stamp.
 	AcceptClock bool
@@ -231,9 +227,6 @@ type Config struct {
 	// Line turns the waiting room on: new flows wait in a line when more arrive than can be served. Without it they are
 	// let in, and refused where capacity is exhausted. The setting of the leading node counts.
 	Line bool
-	// FairLine gives each partner its own lanes in the line, and the limits on payments their reserves. The leader records
-	// its setting in the journal as soon as the line is open and all nodes are upgraded.
-	FairLine bool
 	// BookLater is how far away a payment's bookBy may be, up to BookLaterMax. With 0, or without Line, nothing new is accepted.
 	// The setting of the leading node counts. A backlog moves only while CheckArchive finds the archive current.
 	BookLater time.Duration

@@ -323,7 +323,6 @@ func (r *testCluster) bootNode(i int) {
 	cfg.About, cfg.Connection = r.reportOf(i), r.connections[i]
 	cfg.Wall, cfg.CacheEntries = r.walls[i].now, r.testNode.cfg.CacheEntries
 	cfg.Drift = r.walls[i].drift
-	cfg.FairLine = r.testNode.cfg.FairLine
 	cfg.BookLater = r.testNode.cfg.BookLater
 	cfg.previousVersion = r.testNode.cfg.previousVersion
 	member.handOver = func(to journal.NodeID) { r.elect(int(to) - 1) }

@@ -190,10 +190,10 @@ func internalCall(cmd *journal.Command) *call {
 	return &call{kind: kindCommand, internal: true, cmd: cmd, size: sizeInEntry(cmd), wake: make(chan struct{}, 1)}
 }
 
-// holdsCreate reports whether Config.HoldPayments refuses a command. The journal need not check again, because no hold
-// begins while a node runs.
+// holdsCreate reports whether a command is a create that may repeat what a restore has lost. The journal need not check
+// again, because no hold begins while a node runs.
 func (l *leader) holdsCreate(c *journal.Command) (held bool) {
-	if create := c.GetCreatePayment(); create != nil && l.n.cfg.HoldPayments && !l.holdOver {
+	if create := c.GetCreatePayment(); create != nil && !l.holdOver {
 		l.n.log.View(func(m *journal.Machine) {
 			_, holds := m.Hold()
 			held, l.holdOver = m.MayRepeatLost(create), !holds

@@ -10,8 +10,7 @@ import (
 // measureLatency takes note of a call that has ended, before its seat is freed. Declines say nothing: the core may not have done the work.
 func (l *leader) measureLatency(c *call, approved bool) {
 	l.sizing.CallEnded(l.now, len(l.calls)+len(l.detached))
-	wanted := l.n.cfg.Statistics || l.n.cfg.AutoLimit
-	if !wanted || !approved || c.kind != kindAuthorise || c.granted <= l.started {
+	if !approved || c.kind != kindAuthorise || c.granted <= l.started {
 		return
 	}
 	if first := l.sizing.DebitApproved(c.granted, l.now); first {

@@ -53,7 +53,7 @@ func TestLine_StandsStillWhileNobodyCouldPay(t *testing.T) {
 			var all []journal.PaymentID
 			look := func(id journal.PaymentID) {
 				if p, _, _ := r.node.Place(id, true); !p.Called {
-					r.node.Looked(id, p.At, time.Minute)
+					r.node.LookedIn(saleLane, id, p.At, time.Minute)
 				}
 			}
 			for range 2000 {

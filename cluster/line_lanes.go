@@ -26,13 +26,14 @@ type laneController struct {
 	lastTurn   pacing.Turn // When all who wait will have been called, which is the turn of a visitor without a payment.
 }
 
-// recordFairness brings Config.FairLine into the journal, and the journal's mode to all nodes. A closed line keeps its mode.
+// recordFairness makes the journal's line fair, and brings the journal's mode to all nodes. A journal begins with a single lane, and
+// keeps it while the line is closed.
 func (l *leader) recordFairness(line journal.Line) {
 	if line.Closed {
 		return
 	}
-	if fair := l.n.cfg.FairLine; fair != line.Fair && !l.line.moving {
-		l.proposeMove(&command.MoveLine{Fair: &fair}, 0, float64(line.Waiting))
+	if !line.Fair && !l.line.moving {
+		l.proposeMove(&command.MoveLine{Fair: new(true)}, 0, float64(line.Waiting))
 	}
 	if l.n.Line().Fair != line.Fair {
 		l.n.lineState.Store(&Line{Watermark: line.Watermark, Fair: line.Fair})

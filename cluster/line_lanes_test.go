@@ -36,7 +36,6 @@ func withFairLine(t *testing.T, f func(t *testing.T, r *testCluster)) {
 		r.stands(true)
 		f(t, r)
 	}, func(r *testNode) {
-		r.cfg.FairLine = true
 		r.addPartners(100)
 	})
 }
@@ -156,16 +155,12 @@ func TestFairLine_ACampaignLeavesItsRestToThoseWhoWait(t *testing.T) {
 	})
 }
 
-func TestFairLine_TheLeadersSettingIsRecordedAlsoWithoutALine(t *testing.T) {
+func TestFairLine_IsRecordedAlsoWithoutALine(t *testing.T) {
 	withNode(t, func(t *testing.T, r *testNode) {
 		r.boot()
-		for _, fair := range []bool{false, true, true, false} {
-			r.cfg.FairLine = fair
-			r.restartAfter(time.Second)
-			time.Sleep(time.Second)
-			if got := r.node.Line().Fair; got != fair {
-				t.Errorf("fair is %v, want %v", got, fair)
-			}
+		time.Sleep(time.Second)
+		if !r.node.Line().Fair {
+			t.Error("a new journal keeps its single lane")
 		}
 	})
 }

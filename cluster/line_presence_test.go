@@ -14,9 +14,6 @@ import (
 	"netbank/internal/waiting/presence"
 )
 
-// onlyLane is that of a line that is not fair.
-var onlyLane journal.LineLane
-
 // payment returns an id whose last bits are as good as random.
 func payment(n int) (id journal.PaymentID) {
 	binary.BigEndian.PutUint64(id[8:], uint64(n+1)*0x9e3779b97f4a7c15>>3)
@@ -35,18 +32,18 @@ func TestLine_PlacesOfThoseWhoWereTurnedAwayTakeNoTurns(t *testing.T) {
 			id := r.order().Payment
 			arrives(t, leader, id)
 			last, _ = r.anyPlace(id)
-			worker.TurnedAway(id, last.At, last.At+600_000)
-			leader.Looked(id, last.At, time.Minute)
+			worker.TurnedAwayFrom(saleLane, id, last.At, last.At+600_000)
+			leader.LookedIn(saleLane, id, last.At, time.Minute)
 			time.Sleep(time.Millisecond)
 		}
 		now := leader.Now() + 1
 		leader.log.View(func(m *journal.Machine) {
-			line := m.Line()
-			report, err := presence.Decode(worker.presence.Report(now, line.Watermark, nil))
+			line, lane := m.Line(), m.LanePlaces(saleLane)
+			report, err := presence.Decode(worker.presence.Report(now, line.Watermark, leader.Line().Lanes))
 			if err != nil {
 				t.Fatal(err)
 			}
-			to, gone := presence.Merge(now, line.Watermark, []*presence.Distribution{report[onlyLane]}, nil).Call(m.LanePlaces(onlyLane), line.Watermark, 1)
+			to, gone := presence.Merge(now, lane.Watermark(), []*presence.Distribution{report[saleLane]}, nil).Call(lane, lane.Watermark(), 1)
 			if line.Waiting < 2*skipMax || to <= last.At || math.Round(gone) != float64(line.Waiting) {
 				t.Errorf("one turn passes %d of %d places, and %v count as gone", m.Ahead(to), line.Waiting, gone)
 			}
@@ -72,6 +69,6 @@ func BenchmarkLooked(b *testing.B) {
 	n.clock.origin, n.clock.wall = time.Now(), time.Now
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
-		n.Looked(payment(i%customers), journal.Millis(i), time.Second)
+		n.LookedIn(saleLane, payment(i%customers), journal.Millis(i), time.Second)
 	}
 }

@@ -28,7 +28,7 @@ func TestFairLine_StandsStillWhileNobodyCanPoll(t *testing.T) {
 				n := r.nodes[i%len(r.nodes)]
 				switch p, _ := r.anyPlace(all[i]); {
 				case !p.Called:
-					n.Looked(all[i], p.At, pause*time.Second)
+					n.LookedIn(saleLane, all[i], p.At, pause*time.Second)
 				case !in[all[i]]:
 					res, err := n.Submit(admission(all[i]), time.Now().Add(5*time.Second))
 					in[all[i]] = err == nil && res.Verdict == journal.Done
@@ -78,7 +78,7 @@ func TestLine_LeaderLearnsWhatShareOfCalledCustomersCome(t *testing.T) {
 				x := r.order()
 				arrives(t, r.somewhere(rng), x.Payment)
 				p, ok := r.anyPlace(x.Payment)
-				r.somewhere(rng).Looked(x.Payment, p.At, time.Minute)
+				r.somewhere(rng).LookedIn(saleLane, x.Payment, p.At, time.Minute)
 				if ok && rng.Float64() < comes {
 					waiting, places[x.Payment] = append(waiting, x.Payment), p.At
 				}
@@ -130,7 +130,7 @@ func TestLine_ACrowdThatStaysIsNotCalledTooFast(t *testing.T) {
 				for _, id := range all[len(all)-together:] {
 					p, _ := r.anyPlace(id)
 					places[id] = p.At
-					r.nodes[len(all)/together%len(r.nodes)].Looked(id, p.At, 10*time.Second)
+					r.nodes[len(all)/together%len(r.nodes)].LookedIn(saleLane, id, p.At, 10*time.Second)
 				}
 			}
 			const seconds = 15
@@ -140,7 +140,7 @@ func TestLine_ACrowdThatStaysIsNotCalledTooFast(t *testing.T) {
 				for i, id := range all {
 					n := r.nodes[(i/together+1)%len(r.nodes)]
 					if p, _ := r.anyPlace(id); !p.Called {
-						n.Looked(id, places[id], time.Second)
+						n.LookedIn(saleLane, id, places[id], time.Second)
 						continue
 					}
 					if called++; !in[id] {
@@ -178,7 +178,7 @@ func TestLine_ThoseWhoLookedAtALostNodeHaveNotLeft(t *testing.T) {
 				x := r.create()
 				arrives(t, r.nodes[3], x.Payment)
 				p, _ := r.anyPlace(x.Payment)
-				r.nodes[3].Looked(x.Payment, p.At, pause)
+				r.nodes[3].LookedIn(saleLane, x.Payment, p.At, pause)
 			}
 			time.Sleep(2 * time.Second)
 			r.kill(3)
@@ -189,7 +189,7 @@ func TestLine_ThoseWhoLookedAtALostNodeHaveNotLeft(t *testing.T) {
 			for after := 2 * time.Second; after < pause/2; after += 2 * time.Second {
 				time.Sleep(2 * time.Second)
 				x := r.create() // somebody polls, so there is no outage
-				r.nodes[4].Looked(x.Payment, r.nodes[4].clock.now(), time.Second)
+				r.nodes[4].LookedIn(saleLane, x.Payment, r.nodes[4].clock.now(), time.Second)
 				if line, room := r.nodes[0].Line(), r.nodes[0].roomSnapshot.Load(); room.There < 0.9*float64(line.Waiting) || line.Waiting == 0 {
 					t.Fatalf("%v after the node ended (it restarts: %v), %.0f of %d people in line count as there", after, restarts, room.There, line.Waiting)
 				}
@@ -219,14 +219,14 @@ func TestLine_DoesNotWaitForThoseWhoHaveLeft(t *testing.T) {
 			if !ok {
 				t.Fatal("no place")
 			}
-			if n.Looked(x.Payment, p.At, time.Second); i%(people/stay) == people/stay-1 {
+			if n.LookedIn(saleLane, x.Payment, p.At, time.Second); i%(people/stay) == people/stay-1 {
 				waiting, places[x.Payment] = append(waiting, x.Payment), p.At
 			}
 		}
 		began := time.Now()
 		for len(waiting) > 0 && time.Since(began) < time.Minute {
 			for _, id := range waiting {
-				r.somewhere(rng).Looked(id, places[id], time.Second)
+				r.somewhere(rng).LookedIn(saleLane, id, places[id], time.Second)
 			}
 			time.Sleep(500 * time.Millisecond)
 			waiting = r.takeTurns(rng, waiting, places)

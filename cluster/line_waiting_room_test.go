@@ -124,7 +124,7 @@ func TestFairLine_SurvivesLostLeadersAndWorkers(t *testing.T) {
 			if !ok || err != nil {
 				t.Fatalf("no place: %v", err)
 			}
-			n.Looked(x.Payment, p.At, time.Minute)
+			n.LookedIn(saleLane, x.Payment, p.At, time.Minute)
 			if !p.Called && p.Ahead > len(waiting) {
 				t.Errorf("%d are ahead of a customer who came after %d", p.Ahead, len(waiting))
 			}
@@ -260,7 +260,7 @@ func TestLine_PlacesFromATimeWithoutALineAreNotCalled(t *testing.T) {
 					came.Go(func() {
 						arrives(t, r.node, id)
 						p, _, _ := r.node.Place(id, true)
-						r.node.Looked(id, p.At, time.Minute)
+						r.node.LookedIn(saleLane, id, p.At, time.Minute)
 					})
 					waiting = append(waiting, id)
 					time.Sleep(time.Millisecond)

@@ -174,7 +174,7 @@ func (w Browser) Pay(v *Checkout) load.Verdict {
 	return load.Verdict{}
 }
 
-// passOf returns the pass or ticket that an answer sets. Every bank takes it back under the name without a prefix.
+// passOf returns the pass or ticket that an answer sets.
 func passOf(r *load.Response) ([]byte, bool) {
 	if pass, ok := r.Cookie("__Secure-" + passCookie); ok {
 		return pass, true

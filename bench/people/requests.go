@@ -24,6 +24,14 @@ const tripSuffix = "-trip"
 // passCookie is the name of the cookie with a customer's pass or ticket for the waiting line.
 const passCookie = "netbank-pass"
 
+// passPrefix returns what a bank with TLS puts before passCookie. Its session cookie has a prefix too.
+func (m *Maker) passPrefix() string {
+	if m.Cookie == SessionCookie {
+		return ""
+	}
+	return "__Secure-"
+}
+
 const acceptPage = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 
 const payments = "/v1/payments/domestic-transfers"
@@ -194,7 +202,7 @@ func (m *Maker) browser(b []byte, accept string, c *cookies) []byte {
 	}
 	before := "Cookie: "
 	for _, k := range [...]struct{ name, suffix, value string }{
-		{m.Cookie, "", c.session}, {m.Cookie, deviceSuffix, c.device}, {passCookie, "", c.pass}, {m.Cookie, passkeySuffix, c.passkey}, {m.Cookie, tripSuffix, c.trip},
+		{m.Cookie, "", c.session}, {m.Cookie, deviceSuffix, c.device}, {m.passPrefix(), passCookie, c.pass}, {m.Cookie, passkeySuffix, c.passkey}, {m.Cookie, tripSuffix, c.trip},
 	} {
 		if k.value == "" {
 			continue

@@ -21,8 +21,8 @@ const (
 // expected limit follow from Scenario.Stated and the measured latency.
 func Installed() Policy {
 	config := sizing.Config{
-		Gate:      gate.Config{Seek: true, Ceiling: installedSeats, CoreLimit: installedSendBy + coreLimit},
-		AutoLimit: true, AutoCeiling: true, Line: true,
+		Gate:        gate.Config{Seek: true, Ceiling: installedSeats, CoreLimit: installedSendBy + coreLimit},
+		AutoCeiling: true, Line: true,
 	}
 	return Policy{Name: "installed", Line: true, sizing: &config, New: func(last int) Admission {
 		return sizing.New(config, sizing.Policy{}, sizing.Inherited{Limit: last}).Gate()

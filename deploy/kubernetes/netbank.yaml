@@ -6,15 +6,7 @@ core-pin: /core/core.pem
 # Payments a second that the core can do. The waiting room and the ceiling on seats (calls to the core at a time) follow from it.
 # It is stored once; later, use `netbank policy set --core-capacity`.
 # core-capacity: 800
-core-seats-auto: true
-fair-line: true
-# After a restore, take no new payment before the bank is reconciled: it may have been paid already.
-hold-payments: true
-# Gives every cookie the prefix __Host- or __Secure-. Turn it on in a new bank, or once no pod runs 0.4.0 or older.
-# prefix-cookies: true
-# With an identity provider, customers confirm a freeze. Turn it on in a new bank, or once no pod runs 0.6.0 or older.
-# confirm-freeze: true
-# Lets a confirmed payment wait for the core, so that its customer need not. Turn it on in a new bank, or once no pod runs 0.6.0 or older.
+# Lets a confirmed payment wait for the core, so that its customer need not.
 # book-later: 4h
 # Without a gateway that sends codes to customers' phones, remove both lines.
 message-gateway: https://sms.bank.example/v1/messages

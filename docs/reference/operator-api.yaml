@@ -1854,7 +1854,7 @@ components:
         fence: {type: integer, minimum: 0, description: "The policy's version, as last read."}
         shares: {$ref: '#/components/schemas/Shares'}
         weights: {$ref: '#/components/schemas/Weights'}
-        seats: {type: integer, minimum: 0, maximum: 4096, description: "0 lets them follow from the stated capacity. It needs nodes with --core-seats-auto and without --core-seats."}
+        seats: {type: integer, minimum: 0, maximum: 4096, description: "0 lets them follow from the stated capacity. It needs nodes without --core-seats and --core-fixed."}
         closed: {$ref: '#/components/schemas/ClosedClasses'}
         lineWaitMaxSeconds: {type: integer, minimum: 0, maximum: 86400, description: "At least 60; 0 clears it. If it is left out, the present value stays."}
         providerRate: {type: integer, minimum: 0, maximum: 100000, description: "Sign-ins a second at the identity provider; 0 clears it. If it is left out, the present value stays."}
@@ -2043,7 +2043,7 @@ components:
             from: {type: string, format: date-time}
             to: {type: string, format: date-time}
             marginMs: {type: integer, minimum: 0, description: "How far the core's cut-off may be from these times."}
-            counted: {type: boolean, description: "The file has as many lines as the core's operators have counted. With --hold-payments, no other file helps to end a hold."}
+            counted: {type: boolean, description: "The file has as many lines as the core's operators have counted. No other file helps to end a hold."}
         keysOnly: {type: boolean, description: "List nothing; only block the keys of lost payments. For the differences beyond 10,000, before the request that has the first ones."}
         sent: {type: integer, minimum: 0, description: "How many of `further` were sent with keysOnly. If some were not, only a release ends the hold."}
         differences:
@@ -3097,7 +3097,7 @@ components:
             perSecond: {type: number, description: "Customers admitted, recent mean."}
             carried: {type: number, description: "Capacity in customers a second; only if the leader can be asked."}
             noShows: {type: number, description: "Share of customers called who do not come; only if the leader can be asked."}
-            fair: {type: boolean, description: "--fair-line is in force."}
+            fair: {type: boolean, description: "The line has lanes. It is false only while an older journal's single lane is still active."}
             waitMaxSeconds: {type: integer, description: "The longest wait for which newcomers may join; only if it is set and the line is active."}
             lanes:
               type: array

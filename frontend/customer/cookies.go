@@ -12,8 +12,8 @@ const (
 	securePrefix = "__Secure-"
 )
 
-// prefixedNames has the cookies that 0.4.0 knows only without a prefix. Those that a browser keeps for each payment need its
-// path, and so cannot have hostPrefix.
+// prefixedNames has the names over HTTPS of the cookies that belong to a payment. Those that a browser keeps for each payment need
+// its path, and so cannot have hostPrefix.
 var prefixedNames = map[string]string{
 	passCookie:   securePrefix + passCookie,
 	wayCookie:    securePrefix + wayCookie,
@@ -21,10 +21,10 @@ var prefixedNames = map[string]string{
 	paidCookie:   hostPrefix + paidCookie,
 }
 
-// cookieNameFor returns the name under which the browser has a cookie of prefixedNames. If it has both, the prefixed one counts.
+// cookieNameFor returns the name that a cookie of prefixedNames has in the browser.
 func (q *request) cookieNameFor(name string) string {
-	if prefixed := prefixedNames[name]; q.secure && len(q.Request.Header.Cookie(prefixed)) > 0 {
-		return prefixed
+	if q.secure {
+		return prefixedNames[name]
 	}
 	return name
 }
@@ -32,16 +32,9 @@ func (q *request) cookieNameFor(name string) string {
 // cookie returns the value of a cookie of prefixedNames.
 func (q *request) cookie(name string) []byte { return q.Request.Header.Cookie(q.cookieNameFor(name)) }
 
-// setCookieFor sets a cookie of prefixedNames for the pages below a path. A cookie that has its prefix keeps it even without
-// PrefixCookies, or its outdated value would count while that setting is changed node by node.
+// setCookieFor sets a cookie of prefixedNames for the pages below a path.
 func (c *Pages) setCookieFor(q *request, path, name, value string, age time.Duration) {
 	written := q.cookieNameFor(name)
-	if c.secure && c.PrefixCookies {
-		written = prefixedNames[name]
-	}
-	if written != name && len(q.Request.Header.Cookie(name)) > 0 {
-		c.writeCookie(q.RequestCtx, path, name, "", -time.Second)
-	}
 	if strings.HasPrefix(written, hostPrefix) {
 		path = "/"
 	}

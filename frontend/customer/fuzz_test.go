@@ -94,7 +94,7 @@ func FuzzPages(f *testing.F) {
 	seed("result", true, "{link}&sent=1&stay="+odd, "", "", "en", "")
 	seed("busy", true, "{link}&reason="+odd+"&wait=99999999999999999999", "", "", "en", "")
 	seed("", true, "{link}&scan="+odd+"&why=wrong", "", "__Host-netbank-name=Ij48aW1nIHNyYz14Pg", "en", "")
-	seed("qr", true, "{link}", "", "netbank-pass="+marker, "en", "")
+	seed("qr", true, "{link}", "", "__Secure-netbank-pass="+marker, "en", "")
 	seed("return", true, "{link}&seen="+odd, "", "", "en", "")
 	seed("wait", true, "{link}", "", "", "en", "")
 	seed("locked", true, "{link}&until=9223372036854775807&what="+odd, "", "", "en", "")

@@ -227,8 +227,12 @@ func (n *faultyNode) journalLine() (l journal.Line) {
 
 func (n *faultyNode) FlowBegan() { n.flows.Add(1) }
 
-func (n *faultyNode) Looked(id journal.PaymentID, place journal.Millis, again time.Duration) {
+func (n *faultyNode) LookedIn(_ journal.LineLane, id journal.PaymentID, place journal.Millis, again time.Duration) {
 	record(n, &n.looked, pollRecord{id, place, again})
+}
+
+func (n *faultyNode) TurnedAwayFrom(_ journal.LineLane, id journal.PaymentID, place, expires journal.Millis) {
+	n.TurnedAway(id, place, expires)
 }
 
 func (n *faultyNode) TurnedAway(id journal.PaymentID, place, _ journal.Millis) {

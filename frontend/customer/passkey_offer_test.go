@@ -52,7 +52,7 @@ func TestOffer_AddsAPasskeyWithACodeOfItsOwnAndLeadsBack(t *testing.T) {
 		p.want(t, 200, h.says("settled-title"), h.says("factors-added"), back)
 		v.open(link).wantNot(t, h.says("offer-passkey"))
 
-		other.cookies[paidCookie] = id.String()
+		other.cookies[hostPrefix+paidCookie] = id.String()
 		other.enters("bert", password)
 		other.get("/factors").wantNot(t, back)
 	})

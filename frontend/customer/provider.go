@@ -287,7 +287,7 @@ func (c *Pages) signInAfterTrip(q *request, trip *session.Trip, answer *provider
 	c.beginSession(q, outcome.signedIn, q.step(next))
 }
 
-// freezeAfterTrip freezes the customer whom the provider names. With ConfirmFreeze it asks first, because the provider's form looks
+// freezeAfterTrip asks the customer whom the provider names to confirm the freeze, because the provider's form looks
 // like any sign-in, and somebody else may have left it open. Any return uses the trip up.
 func (c *Pages) freezeAfterTrip(q *request, trip *session.Trip, answer *providerAnswer, usable bool) {
 	c.forgetSession(q)
@@ -301,22 +301,14 @@ func (c *Pages) freezeAfterTrip(q *request, trip *session.Trip, answer *provider
 		return
 	}
 	outcome, err := c.actForIdentified(q, trip, answer, func(customer journal.CustomerID) (tripOutcome, error) {
-		if c.ConfirmFreeze {
-			offer, err := c.Sessions.SealFreezeOffer(customer)
-			return tripOutcome{freezeOffer: offer}, err
-		}
-		frozen, err := c.Sessions.FreezeByProvider(customer, time.Now().Add(SubmitBudget))
-		return tripOutcome{frozen: frozen}, err
+		offer, err := c.Sessions.SealFreezeOffer(customer)
+		return tripOutcome{freezeOffer: offer}, err
 	})
 	if err != nil {
 		c.answerTripFailed(q, trip, err)
 		return
 	}
 	c.noteReturn(q, answer.state, answer.code)
-	if !c.ConfirmFreeze {
-		c.answerFreeze(q, outcome.frozen, nil)
-		return
-	}
 	c.setCookie(q.RequestCtx, c.frozenCookie(), outcome.freezeOffer, session.TripLifetime)
 	c.redirect(q, confirmFreezePage)
 }

@@ -20,7 +20,6 @@ const notedReturnsMax = 4
 type tripOutcome struct {
 	signedIn    *session.SignedIn // nil if the customer has a session in this browser already
 	freezeOffer string
-	frozen      session.Frozen
 }
 
 // sharedOutcome is what a request passes on to those of the same trip that have waited for it.

@@ -72,7 +72,6 @@ func (i *identity) serve(h *fixture) *fixture {
 	h.pages.Provider = oidc.New(oidc.Config{
 		Issuer: issuer, ClientID: "netbank", Secret: func() string { return "secret" }, Claim: "customer_id", PublicURL: h.pages.PublicURL, Transport: i,
 	})
-	h.pages.ConfirmFreeze = true // as init sets it
 	h.pages.Provider.Probe(context.Background())
 	i.exchanges.Store(0) // the probe has tried the secret
 	var err error

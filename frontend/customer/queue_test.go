@@ -295,7 +295,7 @@ func TestQueue_OnlyTheBrowserThatGaveTheFactorIsRemembered(t *testing.T) {
 		time.Sleep(h.pages.ConfirmWait - time.Second) // its wait is over
 		h.freeSeat()
 		v.refreshed(earlier)
-		other := v.cookies[factorCookie]
+		other := v.cookies[securePrefix+factorCookie]
 		if v.cookies[h.pages.deviceCookie] != "" {
 			t.Fatal("it is remembered without a grant")
 		}
@@ -304,12 +304,12 @@ func TestQueue_OnlyTheBrowserThatGaveTheFactorIsRemembered(t *testing.T) {
 		h.freeSeat()
 		thief.cookies = maps.Clone(v.cookies)
 		for _, token := range []string{"", other} {
-			thief.cookies[factorCookie] = token
+			thief.cookies[securePrefix+factorCookie] = token
 			if thief.refreshed(p).want(t, 200, h.says("settled-title")); thief.cookies[h.pages.deviceCookie] != "" {
 				t.Error("a copy of the session is remembered")
 			}
 		}
-		if v.refreshed(p); v.cookies[h.pages.deviceCookie] == "" || v.cookies[factorCookie] != "" {
+		if v.refreshed(p); v.cookies[h.pages.deviceCookie] == "" || v.cookies[securePrefix+factorCookie] != "" {
 			t.Errorf("the cookies are %v", slices.Collect(maps.Keys(v.cookies)))
 		}
 	})

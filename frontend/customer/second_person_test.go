@@ -217,17 +217,3 @@ func TestFreezeOffer_AReloadedReturnSaysHowThingsStand(t *testing.T) {
 		h.browser().open(confirmFreezePage).wantName(t, "freeze; why=freeze-unseen")
 	})
 }
-
-func TestFreezeByTrip_WithoutConfirmFreezeTheReturnFreezesOnce(t *testing.T) {
-	withProvider(t, func(t *testing.T, h *fixture, i *identity, v traveller) {
-		h.pages.ConfirmFreeze = false
-		i.traveller(t, h.browser()).travels(freezePage, "bert").wantName(t, "freeze; why=freeze-refused")
-		form := v.departs(v.open(freezePage))
-		back := v.types(form, "anna")
-		v.open(back).wantName(t, "frozen")
-		v.open(back).wantName(t, "frozen")
-		v.open(v.typesAnew(form, "carl")).wantName(t, "freeze; why=freeze-again")
-		h.wantBlocked(t, anna, true)
-		h.wantBlocked(t, carl, false)
-	})
-}

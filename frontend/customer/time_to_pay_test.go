@@ -66,7 +66,7 @@ func TestTimeToPay_NoTurnWithoutItUnlessTheLineIsOpen(t *testing.T) {
 		v.open(link).want(t, 200, h.says("sign-in-title"))
 		h.close(true)
 		v.open(link).want(t, 200, h.says("sign-in-title"))
-		h.browser().open(link+"&scan="+v.cookies[passCookie]).want(t, 200, h.says("sign-in-title"))
+		h.browser().open(link+"&scan="+v.cookies[securePrefix+passCookie]).want(t, 200, h.says("sign-in-title"))
 	})
 }
 

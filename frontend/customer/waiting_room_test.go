@@ -227,7 +227,7 @@ func TestLine_WhoSignsInFirstAndThenPaysIsOneFlow(t *testing.T) {
 		after := h.bank.Now()
 		counted(1, "with the sign-in")
 		h.bank.Skip(20 * time.Second)
-		atHome := v.cookies[passCookie]
+		atHome := v.cookies[securePrefix+passCookie]
 		_, link := h.pay()
 		v.follow(v.submit(v.choose(v.open(link)), "code", "code", h.code(0))).want(t, 200, h.says("settled-title"))
 		counted(1, "when she had paid")
@@ -235,7 +235,7 @@ func TestLine_WhoSignsInFirstAndThenPaysIsOneFlow(t *testing.T) {
 			t.Errorf("her flow is said to have begun at %d, want %d to %d", x.Began, before, after)
 		}
 		// A browser keeps the cookies of different paths apart, so the next payment comes with that of the sign-in again.
-		v.cookies[passCookie] = atHome
+		v.cookies[securePrefix+passCookie] = atHome
 		_, link = h.pay()
 		v.open(link).want(t, 200, h.says("confirm-title"))
 		counted(2, "with the second payment")

@@ -75,10 +75,7 @@ func (p *port) nextStep(h *Hold) *phrase.Phrase {
 	case len(h.Missing) > 0:
 		// The start is exact, so that the last lines of a file from before the gap do not lie in the period.
 		from, to := h.Missing[0].From, h.Missing[0].To.Add(time.Second-1).Truncate(time.Second)
-		next := fmt.Sprintf("netbank reconcile FILE --from %s --to %s", from.Format(time.RFC3339Nano), to.Format(time.RFC3339))
-		if p.HoldNeedsCount {
-			return phrase.New("hold.next-counted-file", "command", next+" --count N")
-		}
+		next := fmt.Sprintf("netbank reconcile FILE --from %s --to %s --count N", from.Format(time.RFC3339Nano), to.Format(time.RFC3339))
 		return phrase.New("hold.next-file", "command", next)
 	case h.Open > p.keptOpen(h):
 		return phrase.New("hold.next-close", "n", h.Open)
@@ -172,10 +169,10 @@ func (p *port) previewRelease() (effect sentences, err error) {
 	return append(effect, phrase.New("effect.release", "n", h.BlockedKeys)), nil
 }
 
-// coverageOf returns what a reconciliation can say about the gap of a restore.
-func (p *port) coverageOf(in *ReconciliationRequest) *command.Coverage {
+// coverageOf returns what a reconciliation can say about the gap of a restore. A file without a count may be truncated, and covers nothing.
+func coverageOf(in *ReconciliationRequest) *command.Coverage {
 	c := &command.Coverage{Lines: in.Lines, Unreported: in.Further > in.Sent}
-	if named := in.Covers; named != nil && !named.From.IsZero() && !named.To.IsZero() && (named.Counted || !p.HoldNeedsCount) {
+	if named := in.Covers; named != nil && named.Counted && !named.From.IsZero() && !named.To.IsZero() {
 		c.FromMs, c.ToMs, c.MarginMs = named.From.UnixMilli(), named.To.UnixMilli(), named.MarginMs
 	}
 	return c

@@ -29,7 +29,7 @@ func (j *journalBank) LostIDs() journal.Span      { return j.m.LostIDs() }
 func (j *journalBank) restore(differences ...Difference) string {
 	gap := Period{From: j.now.Time(), To: j.now.Time().Add(time.Minute)}
 	j.must(&journal.Command{Body: &command.Command_BumpEpoch{BumpEpoch: &command.BumpEpoch{Restored: true, RestoredAtMs: gap.To.UnixMilli()}}})
-	text, err := json.Marshal(ReconciliationRequest{Lines: 7, Until: gap.To, Covers: &Coverage{Period: gap}, Differences: differences})
+	text, err := json.Marshal(ReconciliationRequest{Lines: 7, Until: gap.To, Covers: &Coverage{Period: gap, Counted: true}, Differences: differences})
 	if err != nil {
 		j.t.Fatal(err)
 	}

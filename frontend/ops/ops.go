@@ -123,8 +123,6 @@ type Config struct {
 	Started func() bool
 	// Checked is called for each request for /readyz; nil: they are not counted.
 	Checked func()
-	// HoldNeedsCount lets a file end the hold after a restore only if it is Coverage.Counted.
-	HoldNeedsCount bool
 	// SafeguardsOff says what the node's settings leave unprotected. The status has each as a condition, but not as advice.
 	SafeguardsOff []*phrase.Phrase
 	// Drill says that the node was restored for practice.

@@ -243,7 +243,7 @@ func (p *port) commitReconciliation(r *http.Request, in *ReconciliationRequest, 
 	name := []rune(fmt.Sprintf("%q", in.File))
 	_, err := p.submit(&journal.Command{Body: &command.Command_Reconciled{Reconciled: &command.Reconciled{
 		UntilMs: in.Until.Add(-p.Bank.Status().Clock.Deviation).UnixMilli(), Unlisted: uint64(out.Unlisted), Digest: binary.BigEndian.Uint64(digest[:]),
-		Reason: in.Reason, Operator: caller(r), Coverage: p.coverageOf(in),
+		Reason: in.Reason, Operator: caller(r), Coverage: coverageOf(in),
 		Detail: fmt.Sprintf("%s until %s: lines %d, differences %d, new %d", string(name[:min(len(name), 80)]), stamp(in.Until), in.Lines, len(in.Differences)+int(in.Further), out.New),
 	}}}, nil)
 	if err == nil {

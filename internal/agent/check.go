@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"netbank/cluster/gate"
 	"netbank/cluster/kek"
 	"netbank/cluster/membership"
 	"netbank/cluster/peer"
@@ -234,7 +235,7 @@ func (k *checker) checkCore() {
 	if c.CoreURL == "" && c.Dialect == nil {
 		return // Config.check has said why
 	}
-	o := config.ConnectOptions{Calls: c.CallsMax()}
+	o := config.ConnectOptions{Calls: gate.CeilingMax}
 	for _, one := range c.Each() {
 		if c.CoreURL != "" {
 			k.failed(config.FlagError("--core-url", one.HTTPConfig(o).Check()))

@@ -50,7 +50,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	handler, err := ops.New(ops.Config{
 		Node: a.node, Cluster: members, Peers: peers, JoinByKey: c.JoinByKey, Levers: scaleSettings, Monitor: a.monitor, Reports: a.reports(), Webhooks: &a.hookHistory,
 		ArchiveKeep: archiveKeep, EventsKeep: eventsKeep, ArchiveStatus: a.archive.Status, Events: a.eventPages(), OutboxLag: a.outboxLag,
-		Expiring: a.expiries.Listed, FullDisks: a.fullDisks, HoldNeedsCount: c.HoldPayments,
+		Expiring: a.expiries.Listed, FullDisks: a.fullDisks,
 		Credentials: keys.NewCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, hashes, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
 		Tokens: a.files.Tokens, ClientCertificates: c.OperatorCert != "", Why: a.why, Waits: a.waits,
 		Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Location: time.Local, Logger: a.logger, Drill: c.Drill,

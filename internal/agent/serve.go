@@ -38,8 +38,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	pages, err := customer.New(customer.Config{
 		Bank: a.node, Sessions: a.sessions, BankName: c.BankName, Brand: a.brand, PublicURL: c.CustomerURL, Registerer: a.registry, Logger: a.logger, Location: time.Local, Line: c.HasLine(),
 		Messages: messages, TOTPMax: totpMax, Hidden: c.HidesCustomers(), Maintenance: a.maintenanceEnds, ConfirmWait: c.ConfirmWait,
-		Risk: a.risk.Load(), PrefixCookies: c.PrefixCookies, Provider: a.identity.Load(), PasswordURL: c.OIDCPasswordURL,
-		ConfirmFreeze: c.ConfirmFreeze,
+		Risk: a.risk.Load(), Provider: a.identity.Load(), PasswordURL: c.OIDCPasswordURL,
 	})
 	if err != nil {
 		return &exit.Error{Code: exit.CodeUsage, Err: err}

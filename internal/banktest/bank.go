@@ -70,7 +70,7 @@ func Prepare(t Machine, customers int) *Bank {
 		Dev: lab.Dev{
 			DataDir: t.TempDir(), CustomerAddr: addr[0], PartnerAddr: addr[1], OperatorAddr: addr[2], ShopAddr: addr[3], NotifyAddr: addr[4],
 			CoreAddr: addr[5], CoreAdmin: addr[6], CoreModel: "fixed:15ms", Customers: customers, PasswordHash: "cheap",
-			TOTPMax: lab.TOTPMaxForLoads, Transport: transport, CoreSeatsAuto: true, HoldPayments: true, FairLine: true,
+			TOTPMax: lab.TOTPMaxForLoads, Transport: transport,
 		},
 	}
 	if b.simulated() {
@@ -101,7 +101,6 @@ func (b *Bank) simulated() bool {
 
 // SetSeats gives the core so many seats, instead of those that follow from its capacity. Call it before Open.
 func (b *Bank) SetSeats(seats int) {
-	b.Dev.CoreSeatsAuto = false
 	b.Dev.CoreSeats = seats
 }
 

@@ -9,9 +9,8 @@
 //		b.Operate(0, []string{"mandates", "show", mandate}, "in-force")
 //	})
 //
-// A Bank has the settings that `netbank init` installs: an archive in Dev.Archive, the hold of payments after a restore, and seats
-// that follow from the capacity. A test that must do without one says why, and changes Dev, calls SetSeats, or gives a flag such
-// as --archive= or --hold-payments=false.
+// A Bank has the settings that `netbank init` installs: an archive in Dev.Archive, and seats that follow from the capacity. A test
+// that must do without one says why, and changes Dev, calls SetSeats, or gives a flag such as --archive=.
 //
 // To set a bank up in another way, such as with UseProvider, call Simulate, Prepare and Open. A Bank runs on any Machine, so
 // tests/system takes the same steps with processes. It also has clusters, loads and the audit, for both kinds of machine.

@@ -61,13 +61,3 @@ func TestFairLine_OperatorsSeeWhoWaitsAlsoAfterARestart(t *testing.T) {
 		f()
 	})
 }
-
-func TestFairLine_StatusNotesThatItIsOff(t *testing.T) {
-	for _, fair := range []bool{true, false} {
-		Run(t, func(b *Bank) {
-			if status := b.Operate(0, []string{"status"}); strings.Contains(status, "[no-fair-line]") == fair {
-				b.T.Errorf("with fair-line: %v, the status is\n%s", fair, status)
-			}
-		}, fmt.Sprint("--fair-line=", fair))
-	}
-}

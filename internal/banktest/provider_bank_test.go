@@ -61,7 +61,6 @@ func TestDemoHasTheSeatsOfItsFlagsAfterARunWithTheProvider(t *testing.T) {
 			b.T.Helper()
 			b.Dev.SignIn = signIn
 			b.SetSeats(seats)
-			b.Dev.CoreSeatsAuto = seats == 0
 			b.writeDemo()
 			b.Restart()
 			b.Seed()

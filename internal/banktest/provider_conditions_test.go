@@ -55,20 +55,3 @@ func TestANodeStaysReadyAndSaysWhatIsWrongWithItsProvider(t *testing.T) {
 		}
 	})
 }
-
-func TestStatusAdvisesConfirmFreezeOnlyWhereAProviderLacksIt(t *testing.T) {
-	runWithAbsentProvider(t, func(b *Bank) {
-		f := func(flags []string, want bool) {
-			t.Helper()
-			b.Flags = flags
-			b.Restart()
-			if status := b.Operate(0, []string{"status"}); strings.Contains(status, "[no-confirm-freeze]") != want {
-				t.Errorf("with %v, the status is:\n%s", flags, status)
-			}
-		}
-		withProvider := b.Flags
-		f(withProvider, true)
-		f(append(withProvider, "--confirm-freeze"), false)
-		f(nil, false)
-	})
-}

@@ -69,10 +69,10 @@ func TestLostPaymentsAreExpectedToDifferButAWrongFileCoversNoGap(t *testing.T) {
 		kept, backup := bookDebits(b, mandate, 10), b.Backup()
 		lost := bookDebits(b, mandate, 11)
 		b.Restore(backup)
-		b.Operate(64, reconcileDay(b, time.Now(), lost), "10 of the period's 10 payments differ")
-		b.Operate(1, reconcileDay(b, time.Now(), lost, "--force"), "covered   nothing")
-		if said := b.Operate(1, reconcileDay(b, time.Now(), append(kept, lost...)), "Differences: 11"); strings.Contains(said, "covered   nothing") {
+		b.Operate(64, reconcileDay(b, time.Now(), lost, "--count=11"), "10 of the period's 10 payments differ")
+		b.Operate(1, reconcileDay(b, time.Now(), lost, "--count=11", "--force"), "covered   nothing")
+		if said := b.Operate(1, reconcileDay(b, time.Now(), append(kept, lost...), "--count=21"), "Differences: 11"); strings.Contains(said, "covered   nothing") {
 			b.T.Error(said)
 		}
-	}, "--hold-payments=false") // as in a bank that was upgraded, where no count tells a wrong file
+	})
 }

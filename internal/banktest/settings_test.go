@@ -19,9 +19,8 @@ var leftOut = map[string][]string{
 	"workers need a cluster":                         {"join-by-key", "scale", "scale-dir", "scale-port"},
 	"there is no balancer":                           {"proxy-from"},
 	"no other cluster uses the core":                 {"reference-range"},
-	"there is no provider; UseProvider adds it":      {"confirm-freeze"},
 	"released nodes refuse it; set Dev.BookLater":    {"book-later"},
-	"only partners use TLS":                          {"core-pin", "customer-cert", "customer-key", "prefix-cookies", "operator-cert", "operator-key", "operator-ca"},
+	"only partners use TLS":                          {"core-pin", "customer-cert", "customer-key", "operator-cert", "operator-key", "operator-ca"},
 }
 
 // setting matches a key and its value in any branch of a template.
@@ -73,8 +72,8 @@ func TestBankHasTheSettingsThatInitInstalls(t *testing.T) {
 }
 
 func TestSettingsCheckFindsANewKeyAndAChangedValue(t *testing.T) {
-	got := differences(t, "hold-payments: true\n# risk-url: x\nno-line: true\n{{if .Local}}core-fixed: true{{end}}\narchive-snapshot-change: 99\n")
-	if want := []string{"no-line", "core-fixed", "archive-snapshot-change"}; !slices.Equal(got, want) {
+	got := differences(t, "bank-name: Demo Bank 示例银行\n# risk-url: x\nno-line: true\n{{if .Local}}core-fixed: true{{end}}\npassword-hash: standard\n")
+	if want := []string{"no-line", "core-fixed", "password-hash"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

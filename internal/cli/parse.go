@@ -1,14 +1,18 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"reflect"
+	"slices"
+	"strings"
 
 	"github.com/alecthomas/kong"
 	"github.com/willabides/kongplete"
 
+	"netbank/internal/configfile"
 	"netbank/internal/exit"
 )
 
@@ -37,7 +41,18 @@ func Parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 	if wrong := new(kong.ParseError); errors.As(err, &wrong) && wrong.Context.Selected() != nil {
 		command = wrong.Context.Selected().FullPath()
 	}
-	return nil, &exit.Error{Code: exit.CodeUsage, Err: fmt.Errorf("%w; see `%s --help`", err, command)}
+	return nil, &exit.Error{Code: exit.CodeUsage, Err: cmp.Or(removedFlag(args), fmt.Errorf("%w; see `%s --help`", err, command))}
+}
+
+// removedFlag returns the error for the first flag that only earlier releases have; nil: there is none.
+func removedFlag(args []string) error {
+	for _, arg := range args {
+		flag, _, _ := strings.Cut(arg, "=")
+		if key, ok := strings.CutPrefix(flag, "--"); ok && slices.Contains(configfile.RemovedKeys(), key) {
+			return configfile.RemovedError(flag)
+		}
+	}
+	return nil
 }
 
 // decodePath reads the name of a file or directory. An empty name, which a shell makes of a variable that is not set, is

@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	"netbank/core-adapter/dialect"
+	"netbank/internal/cli"
+	"netbank/internal/configfile"
+	"netbank/internal/exit"
 )
 
 func TestConfigCheck_NotesTheSafeguardsThatAreOff(t *testing.T) {
@@ -18,9 +21,23 @@ func TestConfigCheck_NotesTheSafeguardsThatAreOff(t *testing.T) {
 	for _, preset := range dialect.Presets() {
 		f("core-dialect: "+preset, "The dialect sends the core no payment ID", preset != dialect.DefaultName)
 	}
-	f("", "New payments are not held", true)
-	f("", "One partner's sale", true)
-	f("hold-payments: true\nfair-line: true", "", false)
+}
+
+func TestARemovedSettingIsRefusedByName_WhateverItsValue(t *testing.T) {
+	n, _ := newNodeFiles(t)
+	for _, key := range configfile.RemovedKeys() {
+		want := key + " is not a setting any more"
+		n.check(key+": false", "error .*line [0-9]+: "+want+".*netbank init --upgrade")
+		if _, err := parseServe(t, t.TempDir(), requiredKeys+key+": true"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("serve with the key %s: %v", key, err)
+		}
+		for _, args := range [][]string{{"serve", "--" + key}, {"config", "check", "--" + key + "=false"}} {
+			_, err := cli.Parse(cli.Parser(new(Program), "netbank", ""), args)
+			if cli.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), "--"+want) {
+				t.Errorf("%v: %v", args, err)
+			}
+		}
+	}
 }
 
 func TestConfigCheck_WarnsOfBookLaterWithoutAnArchive(t *testing.T) {

@@ -101,8 +101,8 @@ func (t *terminal) printPolicy(p *ops.Policy) {
 type policySet struct {
 	changeCommand
 	Share         []string `help:"CLASS=SHARE: guarantee the class this share of the seats, 0 to 1; all shares together at most 0.9. Can be repeated." placeholder:"CLASS=SHARE"`
-	Weight        []string `help:"PARTNER=WEIGHT: the partner's share of the seats, and of a fair line's turns, relative to other partners, 0.01 to 100; the default is 1. Can be repeated." placeholder:"PARTNER=WEIGHT"`
-	Seats         *int     `help:"Ceiling on seats while the level is normal. A seat is one call to the core at a time. With --core-seats-auto on the nodes, 0 lets the ceiling follow from the capacity again."`
+	Weight        []string `help:"PARTNER=WEIGHT: the partner's share of the seats, and of the line's turns, relative to other partners, 0.01 to 100; the default is 1. Can be repeated." placeholder:"PARTNER=WEIGHT"`
+	Seats         *int     `help:"Ceiling on seats while the level is normal. A seat is one call to the core at a time. Unless the nodes have --core-seats or --core-fixed, 0 lets the ceiling follow from the capacity again."`
 	RedirectShare *float64 `help:"Share of the core that customers who come by redirect get during a rush of debits, 0.05 to 0.95; 0.5 until it is set."`
 	CoreCapacity  *int     `help:"Payments a second that the core can do. The waiting room and campaigns plan with it; 0 clears it, and the capacity is measured."`
 	Close         []string `help:"Refuse this class: confirm, express, sign-in or inquiry. Can be repeated." placeholder:"CLASS"`

@@ -337,7 +337,7 @@ func (r *restore) describe(out io.Writer, done *replica.Restored) {
 		fmt.Fprintf(out, "range %d has no epoch left; if another cluster on the same core has range %d, start this one with a higher --reference-range\n",
 			done.RangeBefore, done.Range)
 	}
-	fmt.Fprintln(out, "all sessions end; start the node with --hold-payments, as netbank init sets it, or an order that a partner repeats can be paid twice")
+	fmt.Fprintln(out, "all sessions end")
 	lost := "revocations, blocks, locks, new passwords and moves to an identity provider"
 	if r.source != nil && r.source.Protections != nil {
 		lost = "imports and settings, apart from what is listed as kept"

@@ -333,7 +333,7 @@ func (*scaleLevel) Help() string {
   netbank scale level reserve --reason "the core has room" --for 2h
   netbank scale level normal --reason "the sale is over"
 
-A level is a ceiling on seats. A seat is one call to the core at a time. With --core-seats-auto the three ceilings follow from the stated capacity;
+A level is a ceiling on seats. A seat is one call to the core at a time. By default the three ceilings follow from the stated capacity;
 otherwise they are --core-seats, --core-seats-reserve and --core-seats-emergency. netbank may use fewer if the core works better with fewer.`
 }
 

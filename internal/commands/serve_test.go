@@ -171,7 +171,7 @@ func TestSeatsThatAreGivenAreToldFromTheDefault(t *testing.T) {
 			t.Errorf("the default is used: %v (%v)", c.CoreSeatsDefault, err)
 		}
 	}
-	f(true, "core-seats-auto: true")
-	f(false, "core-seats-auto: true\ncore-seats: 64")
-	f(false, "core-seats-auto: true", "--core-seats=64")
+	f(true, "")
+	f(false, "core-seats: 64")
+	f(false, "", "--core-seats=64")
 }

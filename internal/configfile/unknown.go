@@ -18,6 +18,8 @@ func (f *File) unknown(e yamlfile.Node) error {
 	switch {
 	case e.Key == flagName:
 		return errors.New("one configuration file cannot include another; write all settings into one")
+	case slices.Contains(RemovedKeys(), e.Key):
+		return RemovedError(e.Key)
 	case e.Kind == yamlfile.Mapping && len(e.Entries) > 0:
 		return fmt.Errorf("unknown key %.60q; the file has no sections, so write each key without indentation, such as %s",
 			e.Key, f.nearest(e.Key+"-"+e.Entries[0].Key))

@@ -95,7 +95,7 @@ var table = []Row{
 
 	// Payments.
 	row("held", Warning, Cluster, "advice.restored", "advice.restored-held",
-		"hold.next-file", "hold.next-counted-file", "hold.next-close", "hold.next-no-end", "hold.next-release", "hold.next-again"),
+		"hold.next-file", "hold.next-close", "hold.next-no-end", "hold.next-release", "hold.next-again"),
 	row("backlog-held", Warning, Cluster, "advice.backlog.held"),
 	row("backlog-needs-archive", Warning, Cluster, "advice.backlog.unchecked", "advice.backlog.archive", "advice.backlog-not-accepting"),
 	row("backlog-stopped", Warning, Cluster, "advice.backlog.core", "advice.backlog.closed", "advice.backlog.clock"),
@@ -153,9 +153,6 @@ var table = []Row{
 	row("single-node", Note, Cluster, "advice.alone"),
 	row("no-archive", Note, Cluster, "advice.no-archive"),
 	row("no-payment-id", Note, Cluster, "advice.no-payment-id"),
-	row("no-hold-payments", Note, Cluster, "advice.no-hold-payments"),
-	row("no-fair-line", Note, Cluster, "advice.no-fair-line"),
-	row("no-confirm-freeze", Note, Cluster, "advice.no-confirm-freeze"),
 	row("no-limits", Note, Cluster, "advice.no-limits"),
 	row("no-import-approval", Note, Cluster, "advice.no-import-approval"),
 	row("no-new-record-approval", Note, Cluster, "advice.no-new-record-approval"),

@@ -32,34 +32,31 @@ import (
 
 // Dev is the command that runs a whole bank on one machine.
 type Dev struct {
-	DataDir       string `help:"Directory for all data. Default: data/dev, or data/dev-cluster for a cluster; with --core postgres their names end in -postgres." type:"path"`
-	CustomerAddr  string `help:"Address of the customer pages." default:"localhost:8080"`
-	PartnerAddr   string `help:"Address of the partner API (mutual TLS)." default:"127.0.0.1:8443"`
-	OperatorAddr  string `help:"Address of the operator port and the demo phone." default:"127.0.0.1:9090"`
-	ShopAddr      string `help:"Address of the demo shop." default:"127.0.0.1:8081"`
-	NotifyAddr    string `help:"Address to which the bank sends notifications for your own partner program. netbank-lab does not listen there." default:"127.0.0.1:8082"`
-	Core          string `help:"The core to start: simulated (ISO 8583), or postgres (JSON over mutual TLS, with a ledger in PostgreSQL, which must be installed)." enum:"simulated,postgres" default:"simulated"`
-	CoreAddr      string `help:"Address of the core." default:"127.0.0.1:8583"`
-	CoreAdmin     string `help:"Address of the core's admin port." default:"127.0.0.1:8584"`
-	OwnCore       bool   `help:"Start no core, because your own listens on --core-addr. See docs/core-wire.md."`
-	CoreModel     string `help:"How the simulated core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY." default:"ps"`
-	CoreSeats     int    `help:"Ceiling on the number of seats. A seat is one call to the core at a time." default:"64"`
-	CoreSeatsAuto bool   `help:"Ignore --core-seats, and derive the ceiling from the stated capacity, as in a bank made by 'netbank init'."`
-	NoLine        bool   `help:"Refuse new customers when too many come, instead of letting them wait in line."`
-	NoLimits      bool   `help:"Set no limits of the bank at the first start, as for load tests."`
-	CoreFixed     bool   `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
-	Admission     string `help:"on, or off to send every confirmation to the core at once and see what happens without admission control." enum:"on,off" default:"on"`
-	Currencies    string `help:"Currencies in which partners can create payments, such as CNY,HKD,KWD. The demo customers have only CNY. Default: those of 'netbank serve'."`
-	Customers     int    `help:"Number of demo customers." default:"100"`
-	PasswordHash  string `help:"standard (argon2id, 19 MiB), or cheap for measurements in which sign-ins should cost little." enum:"standard,cheap" default:"standard"`
+	DataDir      string `help:"Directory for all data. Default: data/dev, or data/dev-cluster for a cluster; with --core postgres their names end in -postgres." type:"path"`
+	CustomerAddr string `help:"Address of the customer pages." default:"localhost:8080"`
+	PartnerAddr  string `help:"Address of the partner API (mutual TLS)." default:"127.0.0.1:8443"`
+	OperatorAddr string `help:"Address of the operator port and the demo phone." default:"127.0.0.1:9090"`
+	ShopAddr     string `help:"Address of the demo shop." default:"127.0.0.1:8081"`
+	NotifyAddr   string `help:"Address to which the bank sends notifications for your own partner program. netbank-lab does not listen there." default:"127.0.0.1:8082"`
+	Core         string `help:"The core to start: simulated (ISO 8583), or postgres (JSON over mutual TLS, with a ledger in PostgreSQL, which must be installed)." enum:"simulated,postgres" default:"simulated"`
+	CoreAddr     string `help:"Address of the core." default:"127.0.0.1:8583"`
+	CoreAdmin    string `help:"Address of the core's admin port." default:"127.0.0.1:8584"`
+	OwnCore      bool   `help:"Start no core, because your own listens on --core-addr. See docs/core-wire.md."`
+	CoreModel    string `help:"How the simulated core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY." default:"ps"`
+	CoreSeats    int    `help:"Ceiling on the number of seats. A seat is one call to the core at a time. Default: it follows from the stated capacity, and is at least 64."`
+	NoLine       bool   `help:"Refuse new customers when too many come, instead of letting them wait in line."`
+	NoLimits     bool   `help:"Set no limits of the bank at the first start, as for load tests."`
+	CoreFixed    bool   `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
+	Admission    string `help:"on, or off to send every confirmation to the core at once and see what happens without admission control." enum:"on,off" default:"on"`
+	Currencies   string `help:"Currencies in which partners can create payments, such as CNY,HKD,KWD. The demo customers have only CNY. Default: those of 'netbank serve'."`
+	Customers    int    `help:"Number of demo customers." default:"100"`
+	PasswordHash string `help:"standard (argon2id, 19 MiB), or cheap for measurements in which sign-ins should cost little." enum:"standard,cheap" default:"standard"`
 
 	Sandbox bool `help:"Be a sandbox for partners: CNY 5.01 to 5.07 are declined, slow, refused, in doubt or booked later, and a call confirms without a browser. Turn it off for loads with random amounts. See docs/partner-guide.md." default:"true" negatable:""`
 
 	SignIn           string `help:"Where the demo's customers sign in: with a password at the bank, or at a simulated identity provider. smith always has a password." enum:"password,provider" default:"password"`
 	ProviderAddr     string `help:"With --sign-in provider: loopback address of the provider." default:"127.0.0.1:8086"`
 	ProviderCapacity int    `help:"With --sign-in provider: how many sign-ins a second the provider can do. The bank's policy states the same." default:"20"`
-
-	FairLine bool `help:"Share the line's turns among partners, and let better tiers go ahead. Without it, all wait in one line." default:"true" negatable:""`
 
 	BookLater time.Duration `help:"How long a confirmed payment with bookBy may wait for the core: 6m to 24h. The bank then has an archive in its data directory. 0 or --no-line turns both off." default:"4h"`
 
@@ -105,8 +102,6 @@ type Dev struct {
 	Transport http.RoundTripper `kong:"-"`
 	// Archive is the directory of an archive with the settings of `netbank init`; empty: none, unless BookLater needs one.
 	Archive string `kong:"-"`
-	// HoldPayments is --hold-payments of the bank.
-	HoldPayments bool `kong:"-"`
 	// Hospital registers a third partner, for a new data directory: see AsHospital.
 	Hospital bool `kong:"-"`
 	// ProviderUnstated leaves the provider's capacity out of the policy.
@@ -283,15 +278,9 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 		for _, s := range d.Provider().settings() {
 			args = append(args, "--"+s.name, s.value)
 		}
-		args = append(args, "--confirm-freeze")
 	}
-	if d.HoldPayments {
-		args = append(args, "--hold-payments")
-	}
-	if d.Archive != "" || d.booksLater() {
-		args = append(args, "--archive", cmp.Or(d.Archive, d.path("archive")), "--archive-snapshot-change=10")
-	} else if switchedOn(archiveVariable) {
-		args = append(args, "--archive", d.path("archive"))
+	if d.Archive != "" || d.booksLater() || switchedOn(archiveVariable) {
+		args = append(args, "--archive", cmp.Or(d.Archive, d.path("archive")))
 	}
 	if d.booksLater() {
 		args = append(args, "--book-later", d.BookLater.String())
@@ -299,9 +288,7 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	if d.Sandbox {
 		args = append(args, "--sandbox")
 	}
-	if d.CoreSeatsAuto {
-		args = append(args, "--core-seats-auto")
-	} else {
+	if d.CoreSeats != 0 {
 		args = append(args, "--core-seats", strconv.Itoa(d.CoreSeats))
 	}
 	if d.CoreFixed {
@@ -309,9 +296,6 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	}
 	if d.NoLine {
 		args = append(args, "--no-line")
-	}
-	if d.FairLine {
-		args = append(args, "--fair-line")
 	}
 	if d.Admission != "" {
 		args = append(args, "--admission", d.Admission)

@@ -206,13 +206,16 @@ type demoPolicy struct {
 	Seats        int `json:"seats,omitempty"` // 0: derived
 }
 
+// fixedSeats is --core-seats of a bank that neither derives its seats nor is given any.
+const fixedSeats = 64
+
 // policyAfter returns what the demo is to state, given what an earlier start has stated. Only a provider's rate makes it begin.
 func (d *Dev) policyAfter(stated demoPolicy) demoPolicy {
 	switch {
 	case d.providerRate() == 0 && stated == demoPolicy{}:
 		return stated
-	case d.CoreSeatsAuto && !d.CoreFixed && d.Admission != "off":
-		return demoPolicy{ProviderRate: d.providerRate()}
+	case d.CoreFixed || d.Admission == "off":
+		return demoPolicy{ProviderRate: d.providerRate(), Seats: cmp.Or(d.CoreSeats, fixedSeats)}
 	}
 	return demoPolicy{ProviderRate: d.providerRate(), Seats: d.CoreSeats}
 }

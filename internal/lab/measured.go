@@ -36,8 +36,7 @@ func MeasuresInitSettings() bool { return switchedOn(initVariable) }
 func (d *Dev) UseInitSettings() {
 	d.Archive = d.path("archive")
 	d.BookLater = 4 * time.Hour
-	d.HoldPayments = true
-	d.CoreSeatsAuto = true
+	d.CoreSeats = 0
 	d.CoreFixed = false
 }
 

@@ -46,7 +46,7 @@ func (d *Dev) scaleArgs() []string {
 	if d.Standby {
 		args = []string{"--scale", config.ScaleStandby}
 	}
-	if !d.CoreSeatsAuto {
+	if d.CoreSeats != 0 {
 		args = append(args, "--core-seats-reserve", strconv.Itoa(d.CoreSeats*5/4), "--core-seats-emergency", strconv.Itoa(d.CoreSeats*3/2))
 	}
 	if d.ScaleAuto != "" {

@@ -94,7 +94,7 @@ func (p *plan) loadConnections() (err error) {
 			return fmt.Errorf("--core-pin: %s holds no certificate in PEM form", p.CorePin)
 		}
 	}
-	c := config.Config{CoreConnection: p.CoreConnection, CoreCapacity: p.CoreCapacity, CoreSeatsAuto: true}
+	c := config.Config{CoreConnection: p.CoreConnection, CoreCapacity: p.CoreCapacity}
 	c.MessageGateway, c.MessageGatewayTokenFile = p.MessageGateway, p.MessageGatewayTokenFile
 	if p.Simulated != nil {
 		c.CoreAddr, c.CorePin = p.Core.String(), pinFile

@@ -113,7 +113,7 @@ func TestNodesGetTheBanksConnectionsWithTheirFiles(t *testing.T) {
 		b.has(folder+"message-gateway-token", "hush")
 	}
 	b.has("nodes/10.0.0.3/"+NodeFile, "core-capacity: 800\n", "archive-credentials: archive-credentials\n")
-	b.has("nodes/10.0.0.3/"+NodeFile, "archive-virtual-hosted: true\n", "archive-snapshot-change: 10\n", "book-later: 4h\n")
+	b.has("nodes/10.0.0.3/"+NodeFile, "archive-virtual-hosted: true\n", "book-later: 4h\n")
 	b.has("nodes/10.0.0.3/archive-credentials", "hush")
 	b.has("workers/10.0.0.21/archive-credentials", "!hush")
 	b.has("printed", "s3://bucket/bank", "!mounted", "!policy set", "!simulated", "!no --message-gateway")

@@ -23,7 +23,6 @@ const Levels = 3
 type Config struct {
 	Gate               gate.Config
 	Reserve, Emergency int
-	AutoLimit          bool
 	AutoCeiling        bool
 	Line               bool
 }

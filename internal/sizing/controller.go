@@ -96,7 +96,7 @@ func (c *Controller) applyCeiling(now gate.Time, p Policy, out []gate.Decision) 
 func (c *Controller) applyExpectedLimit(now gate.Time, p Policy, out []gate.Decision) []gate.Decision {
 	was := c.expected
 	is := expectedLimit{capacity: p.Capacity, seats: p.Seats, latency: c.latency.value}
-	if !c.config.AutoLimit || is.latency == 0 || is == was {
+	if is.latency == 0 || is == was {
 		return out
 	}
 	c.expected = is

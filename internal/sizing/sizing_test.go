@@ -55,7 +55,7 @@ func TestUnloadedLatency_ForgetsAFreakAndIgnoresLoad(t *testing.T) {
 }
 
 func TestController_StartsAtTheStatedCapacityUnlessTheCoreHasProvedSmaller(t *testing.T) {
-	config := Config{Gate: gate.Config{Seek: true, Ceiling: 64}, AutoLimit: true, AutoCeiling: true}
+	config := Config{Gate: gate.Config{Seek: true, Ceiling: 64}, AutoCeiling: true}
 	stated := Policy{Capacity: 400}
 	f := func(was Inherited, then Policy, wantLimit int) {
 		t.Helper()

@@ -29,7 +29,7 @@ func TestPictureOfTheConsole(t *testing.T) {
 		t.Skip("takes two minutes; NETBANK_CONSOLE_PICTURE names the file to write")
 	}
 	reserved := ports.ForTest(t, 100)
-	lab := startLab(t, "--alone=false", "--nodes", "3", "--customers", "6000", "--core-seats-auto", "--node-port", strconv.Itoa(reserved.First), "--control-addr", reserved.Addrs[99])
+	lab := startLab(t, "--alone=false", "--nodes", "3", "--customers", "6000", "--node-port", strconv.Itoa(reserved.First), "--control-addr", reserved.Addrs[99])
 	c := &consoleLab{bankLab: lab, browser: startBrowser(t), address: lab.Operator.URL, token: lab.operatorToken(t)}
 	o := c.operator(t, "en", true)
 	o.resize(1360, 1000, "light")

@@ -94,11 +94,11 @@ func (s *shell) chart(flags string) fields {
 	return parseManifests(s.T, s.run(helm+"template netbank deploy/helm/netbank "+flags))
 }
 
-// kustomization returns what it gives after these edits of kustomization.yaml, and with the settings that a new bank turns on.
+// kustomization returns what it gives after these edits of kustomization.yaml, and with book-later, which the chart turns on.
 func (s *shell) kustomization(edits string) fields {
 	s.Helper()
 	text := s.run(`rm -rf edited; cp -r deploy/kubernetes edited; cd edited`, `sed -i '`+edits+`' kustomization.yaml`,
-		`sed -i -E 's/^# (prefix-cookies|confirm-freeze|book-later):/\1:/' netbank.yaml`, "kustomize build")
+		`sed -i -E 's/^# (book-later):/\1:/' netbank.yaml`, "kustomize build")
 	return parseManifests(s.T, text)
 }
 
@@ -181,7 +181,7 @@ func TestChart_RefusesWrongValuesByName(t *testing.T) {
 func TestChart_ValuesReachTheirObjects(t *testing.T) {
 	s := newChartShell(t)
 	check(t, os.WriteFile(filepath.Join(s.home, "more.yaml"), []byte(`
-settings: {events-bytes: 4294967296, session-cache: 1000000, bank-name: "No: 1 {{ 银行 }}", fair-line: false, book-later: null}
+settings: {events-bytes: 4294967296, session-cache: 1000000, bank-name: "No: 1 {{ 银行 }}", no-line: false, book-later: null}
 files: {logo.png: iVBORw==}
 monitoring: {serviceMonitor: true, prometheusRule: true, labels: {release: own}}
 `), 0o600))
@@ -189,7 +189,7 @@ monitoring: {serviceMonitor: true, prometheusRule: true, labels: {release: own}}
 	const settings = "ConfigMap/netbank-config.data.netbank.yaml."
 	for path, want := range (fields{
 		settings + "events-bytes": "4294967296", settings + "session-cache": "1000000", settings + "bank-name": "No: 1 {{ 银行 }}",
-		settings + "fair-line": "false", settings + "book-later": "",
+		settings + "no-line": "false", settings + "book-later": "",
 		"ConfigMap/netbank-check-config.binaryData.logo.png":  "iVBORw==",
 		"ServiceMonitor/netbank.metadata.labels.release":      "own",
 		"ServiceMonitor/netbank.spec.endpoints.0.interval":    "15s",

@@ -51,7 +51,7 @@ func (b *bank) openProvider() {
 	})
 	b.Demo.Provider.URL = issuer
 	b.Flags = append(b.Flags, "--oidc-issuer="+issuer, "--oidc-client-id="+client, "--oidc-customer-claim="+claim,
-		"--confirm-freeze", "--oidc-secret-file="+b.File("provider.secret", secret))
+		"--oidc-secret-file="+b.File("provider.secret", secret))
 }
 
 func (b *bank) authenticate(username, password string) (customer uint64, ok bool) {

@@ -100,24 +100,27 @@ func TestAtMostOneDebit_ABookingWithoutAnIDIsListedWithItsRepeat(t *testing.T) {
 	})
 }
 
-func TestAtMostOneDebit_WithoutHoldPaymentsStatusSaysSoAndTheRepeatIsListed(t *testing.T) {
+func TestAtMostOneDebit_StatusSaysThatTheCoreGetsNoPaymentID(t *testing.T) {
 	inProcess(t, func(t banktest.Machine) {
 		r, _, _ := newMandateRig(t)
-		r.printsNone("status", "[no-hold-payments]", "[no-payment-id]")
-		r.Dev.HoldPayments = false
+		r.printsNone("status", "[no-payment-id]")
+		r.Flags = append(r.Flags, "--core-dialect="+r.File("core.yaml", "debit: {fields: {48: null}}"))
 		r.Restart()
-		r.prints("status", "note: New payments are not held", "hold-payments: true", "[no-hold-payments]")
+		r.prints("status", "note: The dialect sends the core no payment ID", "{payment_id}", "[no-payment-id]")
+	})
+}
+
+func TestAtMostOneDebit_AnOrderThatIsRepeatedAfterAReleaseIsListed(t *testing.T) {
+	inProcess(t, func(t banktest.Machine) {
+		r, _, _ := newMandateRig(t)
 		backup := r.Backup()
 		lost := r.Pay(r.Customer(1), "order", flow.ToldSettled).PaymentID
 		r.Restore(backup)
+		r.prints("hold release --reason=checked --yes")
 		repeat := r.Pay(r.Customer(2), "order", flow.ToldSettled).PaymentID
 		other := r.Pay(r.Customer(3), "other", flow.ToldSettled).PaymentID
 		r.reconcilesHour(1, r.text(r.Demo.Core.Admin+"/end-of-day?ids=both"))
 		r.prints("disagreements", "may have repeated "+lost, repeat)
 		r.printsNone("disagreements", other)
-
-		r.Flags = append(r.Flags, "--core-dialect="+r.File("core.yaml", "debit: {fields: {48: null}}"))
-		r.Restart()
-		r.prints("status", "note: The dialect sends the core no payment ID", "{payment_id}", "[no-payment-id]")
 	})
 }

@@ -21,15 +21,12 @@ type distantCore struct {
 	mandate string
 }
 
-func withDistantCore(t *testing.T, auto bool, test func(distantCore), flags ...string) {
+func withDistantCore(t *testing.T, test func(distantCore), flags ...string) {
 	t.Parallel()
 	banktest.Simulate(t, func(m banktest.Machine) {
 		b := distantCore{Bank: banktest.Prepare(m, 10)}
 		b.Dev.CoreModel = "fixed:800ms"
 		b.Flags = flags
-		if !auto {
-			b.SetSeats(64) // as in a bank that was upgraded
-		}
 		b.OpenGateway()
 		b.Open()
 		b.change("policy set --core-capacity 2500")
@@ -87,7 +84,7 @@ func (b distantCore) carries(n int) {
 }
 
 func TestSeats_CarryAGrantOnceOnePaymentHasShownTheLatency(t *testing.T) {
-	withDistantCore(t, true, func(b distantCore) {
+	withDistantCore(t, func(b distantCore) {
 		if c := b.announce(); c.Status != "ACCEPTED" {
 			b.T.Fatalf("the campaign is %+v", c)
 		}
@@ -102,7 +99,7 @@ func TestSeats_CarryAGrantOnceOnePaymentHasShownTheLatency(t *testing.T) {
 }
 
 func TestSeats_AnOperatorsCeilingHoldsAndIsNamed(t *testing.T) {
-	withDistantCore(t, true, func(b distantCore) {
+	withDistantCore(t, func(b distantCore) {
 		b.announce()
 		b.change("policy set --seats 64")
 		b.debit(1)
@@ -123,12 +120,11 @@ func TestSeats_AConfiguredCeilingStays(t *testing.T) {
 		b.says(0, "campaign list", "seats carry only 80 a second", "may fill 64")
 		b.says(0, "policy show", "a ceiling of 64 ", "1 to 64")
 	}
-	t.Run("without the setting", func(t *testing.T) { withDistantCore(t, false, test) })
-	t.Run("beside the setting", func(t *testing.T) { withDistantCore(t, true, test, "--core-seats=64") })
+	withDistantCore(t, test, "--core-seats=64")
 }
 
 func TestSeats_OneOperatorCannotRaiseThemThroughTheCapacity(t *testing.T) {
-	withDistantCore(t, true, func(b distantCore) {
+	withDistantCore(t, func(b distantCore) {
 		b.Flags = []string{"--scale-approval"}
 		b.Restart()
 		time.Sleep(2 * time.Second) // until the flag has become the journal's rule

@@ -191,7 +191,7 @@ func (b distantCore) mostInFlight(load func()) (most int) {
 func TestSeats_LateAnswersPassADerivedCeilingOnly(t *testing.T) {
 	f := func(name, seats string, passes bool, flags ...string) {
 		t.Run(name, func(t *testing.T) {
-			withDistantCore(t, true, func(b distantCore) {
+			withDistantCore(t, func(b distantCore) {
 				b.change("policy set --core-capacity 60 --seats " + seats)
 				b.debit(1)
 				b.debitAt(39, 5*39)

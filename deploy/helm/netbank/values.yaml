@@ -37,15 +37,10 @@ settings:
   # Payments a second that the core can do. The waiting room and the number of seats follow from it.
   # It is stored once; later, use `netbank policy set --core-capacity`.
   # core-capacity: 800
-  core-seats-auto: true
   # The addresses or the network of the Ingress controller.
   # proxy-from: [10.0.0.10]
   # message-gateway: https://sms.bank.example/v1/messages
   # message-gateway-token-file: /gateway/token
-  fair-line: true
-  hold-payments: true
-  prefix-cookies: true
-  confirm-freeze: true
   book-later: 4h
 # Files that the settings name, in base64, by their names: {dialect.yaml: ...}. They lie beside netbank.yaml.
 files: {}

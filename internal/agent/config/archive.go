@@ -22,7 +22,7 @@ const (
 type ArchiveFlags struct {
 	Archive               string        `help:"Where the leader copies the journal, twice a second: s3://BUCKET/PREFIX, or a directory that all coordinators share and that is not on their own disks. See docs/backup.md#the-archive. Default: none." path:"local" group:"Archive:" placeholder:"DIR|URL"`
 	ArchiveSnapshotEvery  time.Duration `help:"Least time between two snapshots in the archive. A restore replays the log since the last one." default:"6h" group:"Archive:"`
-	ArchiveSnapshotChange int           `help:"Put off a snapshot until the log since the last one has this percentage of its size, at most for --archive-keep. 'netbank init' sets 10. Default: 0, which puts off none." group:"Archive:" placeholder:"PERCENT"`
+	ArchiveSnapshotChange int           `help:"Put off a snapshot until the log since the last one has this percentage of its size, at most for --archive-keep. 0 puts off none." default:"10" group:"Archive:"`
 	ArchiveKeep           time.Duration `help:"How far 'netbank restore --until' can go back. Older parts are removed." default:"72h" group:"Archive:"`
 	ArchiveEventsKeep     time.Duration `help:"How long the archive keeps events." default:"720h" group:"Archive:"`
 	ArchiveTakeOver       string        `help:"Let this restored generation take the archive over, although the old bank has written there since the restore. That stops the old bank. The refused node prints the name." group:"Archive:" placeholder:"GENERATION"`

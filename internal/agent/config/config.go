@@ -37,12 +37,10 @@ type Config struct {
 
 	CoreConnection
 	CoreCapacity   int    `help:"Payments a second that the core can do, for a bank that has no policy yet. It is stored in the journal once; after that only 'netbank policy set' changes it." group:"Core banking system:"`
-	CoreSeats      int    `help:"Ceiling on the number of seats, 1 to 4096. A seat is one call to the core at a time. A ceiling in the policy wins over this one; see 'netbank policy show'." default:"64" group:"Core banking system:"`
-	CoreSeatsAuto  bool   `help:"Derive the ceilings of all levels from the stated capacity (see 'netbank policy set') and the core's unloaded latency. A ceiling that you set, such as --core-seats, still holds. The same on every node." group:"Core banking system:"`
-	CoreReserve    int    `name:"core-seats-reserve" help:"Ceiling on seats while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
-	CoreEmergency  int    `name:"core-seats-emergency" help:"Ceiling on seats while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
+	CoreSeats      int    `help:"Ceiling on the number of seats, 1 to 4096. A seat is one call to the core at a time. Unless you give this flag, the ceiling follows from the stated capacity, and is at least 64. A ceiling in the policy wins over this one; see 'netbank policy show'." default:"64" group:"Core banking system:"`
+	CoreReserve    int    `name:"core-seats-reserve" help:"Ceiling on seats while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats if that is given, and otherwise a quarter above the derived ceiling." group:"Core banking system:"`
+	CoreEmergency  int    `name:"core-seats-emergency" help:"Ceiling on seats while the level is 'emergency'. Default: that of the level 'reserve', or half above the derived ceiling if no ceiling is given." group:"Core banking system:"`
 	CoreFixed      bool   `help:"Use --core-seats as a fixed number of seats. By default netbank measures with how many seats the core works best, and allows no more." group:"Core banking system:"`
-	HoldPayments   bool   `help:"After a restore, also refuse new payments that customers confirm, until the hold ends, and let only files with 'netbank reconcile --count' end it. Otherwise an order that a partner repeats can be paid twice." group:"Core banking system:"`
 	ReferenceRange int    `help:"First character of this cluster's references at the core, 0 to 9. If several clusters use the same core, give each a different one. It can be raised, but never lowered." group:"Core banking system:"`
 	DrillCore      string `help:"For a node that was restored with --drill, which ignores the bank's core: host:port of 'netbank-lab core' on this machine. Default: a drill has no core." group:"Core banking system:" placeholder:"HOST:PORT"`
 
@@ -52,9 +50,6 @@ type Config struct {
 	CustomerURL  string `name:"customer-url" help:"URL at which customers reach these pages, such as https://pay.bank.example." default:"http://localhost:8080" group:"Customer pages:"`
 
 	NoLine        bool          `help:"Refuse new customers when too many come, instead of holding them in the waiting room. The same on every node." group:"Customer pages:"`
-	FairLine      bool          `help:"Share the line's turns among partners by weight, let better tiers go ahead, and keep one partner's sale from using up the bank's limits. The same on every coordinator." group:"Customer pages:"`
-	PrefixCookies bool          `help:"Over HTTPS, give every cookie the prefix __Host- or __Secure-, also the pass of the waiting room. Turn it on once no node runs 0.4.0 or older." group:"Customer pages:"`
-	ConfirmFreeze bool          `help:"After a freeze through the identity provider, ask the customer to confirm it. Otherwise a form that was left open there freezes whoever signs in with it. Turn it on once no node runs 0.6.0." group:"Customer pages:"`
 	ConfirmWait   time.Duration `help:"How long a confirmed payment may wait in the queue for the core, 5s to 2m; 0 turns the queue off. A node that is being stopped serves its queue first. No effect with --no-line." default:"60s" group:"Customer pages:"`
 	BookLater     time.Duration `help:"Let partners allow a later booking with bookBy, by at most this long: 6m to 24h; 0 turns it off. It needs --archive and the waiting room. The same on every coordinator." default:"0" group:"Customer pages:"`
 	SessionCache  int           `help:"For how many signed-in customers the node caches what their pages show, at about 2 kB each. 0 turns the cache off." default:"100000" group:"Customer pages:"`

@@ -31,15 +31,13 @@ func (c *Config) SettingChecksums() map[string]uint32 {
 		"--risk-url": c.RiskURL != "", "--risk-timeout": c.RiskTimeout, "--risk-silent-max": c.RiskSilentLimits(),
 		"--oidc-issuer": c.OIDCIssuer, "--oidc-client-id": c.OIDCClientID, "--oidc-secret-in-body": c.OIDCSecretInBody, "--oidc-scopes": c.OIDCScopes,
 		"--oidc-customer-claim": c.OIDCCustomerClaim, "--oidc-password-url": c.OIDCPasswordURL, "--oidc-passkeys": c.OIDCPasskeys,
-		"--confirm-freeze": c.ConfirmFreeze, "--currencies": currencies, "TZ": time.Now().Format("-0700"),
+		"--currencies": currencies, "TZ": time.Now().Format("-0700"),
 	} {
 		all[flag] = crc32.ChecksumIEEE(fmt.Append(nil, value))
 	}
 	if c.Role != peer.Worker.String() { // a leader without it would write nothing, and one with less time would prune early
 		all["--archive"] = crc32.ChecksumIEEE([]byte(strings.TrimRight(c.Archive, "/")))
 		all["--join-by-key"] = crc32.ChecksumIEEE(fmt.Append(nil, c.JoinByKey))
-		all["--hold-payments"] = crc32.ChecksumIEEE(fmt.Append(nil, c.HoldPayments))
-		all["--fair-line"] = crc32.ChecksumIEEE(fmt.Append(nil, c.FairLine))
 		all["--book-later"] = crc32.ChecksumIEEE(fmt.Append(nil, c.BookLater))
 		all["--reference-range"] = uint32(c.ReferenceRange)
 		all["--archive-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveKeep))

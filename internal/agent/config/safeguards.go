@@ -1,24 +1,11 @@
 package config
 
-import (
-	"netbank/cluster/peer"
-	"netbank/cluster/phrase"
-)
+import "netbank/cluster/phrase"
 
-// SafeguardsOff says how these settings let a customer be charged twice after a restore or be frozen unasked, or a sale crowd
-// others out. They must have been checked.
+// SafeguardsOff says how these settings let a customer be charged twice after a restore. They must have been checked.
 func (c *Config) SafeguardsOff() (notes []*phrase.Phrase) {
 	if sections := c.WithoutPaymentID(); len(sections) > 0 {
 		notes = append(notes, phrase.New("advice.no-payment-id", "source", "{payment_id}", "section", sections[0]))
-	}
-	if !c.HoldPayments && c.Role != peer.Worker.String() {
-		notes = append(notes, phrase.New("advice.no-hold-payments"))
-	}
-	if !c.FairLine && c.Role != peer.Worker.String() {
-		notes = append(notes, phrase.New("advice.no-fair-line"))
-	}
-	if !c.ConfirmFreeze && c.HasProvider() {
-		notes = append(notes, phrase.New("advice.no-confirm-freeze"))
 	}
 	return notes
 }

@@ -18,15 +18,7 @@ func (c *Config) AfterApply(ctx *kong.Context) error {
 
 // AutoCeiling reports whether the ceilings follow from the stated capacity.
 func (c *Config) AutoCeiling() bool {
-	return c.CoreSeatsAuto && c.CoreSeatsDefault && !c.CoreFixed && !c.Lab.AdmissionOff
-}
-
-// CallsMax returns the most calls that the connector may come to carry without a restart. It uses only what it needs.
-func (c *Config) CallsMax() int {
-	if c.CoreSeatsAuto || c.Lab.AdmissionOff {
-		return gate.CeilingMax
-	}
-	return max(c.CoreSeats, c.CoreReserve, c.CoreEmergency, 1)
+	return c.CoreSeatsDefault && !c.CoreFixed && !c.Lab.AdmissionOff
 }
 
 // Gate returns the configuration of the gate for a number of seats.

@@ -89,7 +89,7 @@ func newRig(c *Command) (_ *rig, err error) {
 	}
 	r.dev = lab.Dev{
 		DataDir: dir, ShopAddr: take(), NotifyAddr: take(), CoreAddr: take(), CoreAdmin: take(),
-		CoreModel: c.CoreModel, CoreSeats: 32, Customers: customers, PasswordHash: "cheap", TOTPMax: lab.TOTPMaxForLoads, FairLine: true,
+		CoreModel: c.CoreModel, CoreSeats: 32, Customers: customers, PasswordHash: "cheap", TOTPMax: lab.TOTPMaxForLoads,
 		CoreLimit: coreLimit, NoPhone: true, // the demo phone would hold every customer in each node's memory
 	}
 	r.flags = []string{"--snapshot-bytes", "1048576"}

@@ -61,7 +61,7 @@ func (c *Command) Run() error {
 	d := &lab.Dev{
 		DataDir: dir, OperatorAddr: c.OperatorAddr, CustomerAddr: fmt.Sprint("localhost:", reserved.First), PartnerAddr: addrs[1], ShopAddr: addrs[2], NotifyAddr: addrs[3],
 		CoreAddr: addrs[4], CoreAdmin: addrs[5], ControlAddr: addrs[6], NodePort: reserved.First + lab.NodePorts, Nodes: coordinators, Balancer: "own", Restart: true,
-		CoreModel: "fixed:" + coreLatency.String(), CoreSeats: coreSeats, CoreFixed: true, CoreNoSync: true, Admission: "on", FairLine: true, Hospital: true,
+		CoreModel: "fixed:" + coreLatency.String(), CoreSeats: coreSeats, CoreFixed: true, CoreNoSync: true, Admission: "on", Hospital: true,
 		Customers: customers, PasswordHash: "cheap", TOTPMax: lab.TOTPMaxForLoads, WorkersFirst: true, WorkerSignIns: workerSignIns, CampaignLead: campaignLead,
 		BookLater:   bookWithin,
 		BalancerLog: io.Discard, // on a busy machine its warnings would bury the narration

@@ -16,12 +16,6 @@ peer-advertise: {{printf "%q" .Node.Peer.String}}
 # All that follows is the same on every node.
 bank-name: {{printf "%q" .BankName}}
 customer-url: {{printf "%q" .URL.String}}
-# Over HTTPS, every cookie has the prefix __Host- or __Secure-.
-prefix-cookies: true
-# With an identity provider, a customer who has signed in there to freeze the account confirms that here.
-confirm-freeze: true
-# Partners share the waiting line by weight, so that a sale of one does not hold up the others.
-fair-line: true
 {{- with .Given "message-"}}{{.}}{{else}}
 # Without a gateway for text messages, customers need an authenticator or a passkey.
 # message-gateway: https://sms.bank.example/v1/messages
@@ -34,8 +28,6 @@ fair-line: true
 # For a directory that is not below /mnt, or for S3, see docs/backup.md#the-archive.
 {{- end}}
 archive: {{printf "%q" .ArchiveDir}}{{.Given "archive-"}}
-# A new snapshot waits until the log since the last one has this percentage of its size.
-archive-snapshot-change: 10
 # If its partner allows it, a confirmed payment waits this long at most for the core, and its customer leaves. See docs/backlog.md.
 book-later: 4h
 
@@ -53,11 +45,6 @@ core-pin: core.pem
 {{- end}}{{.Given "core-"}}
 # Each cluster on the same core needs its own range, 0 to 9. It can be raised, but never lowered.
 {{if not .ReferenceRange}}# {{end}}reference-range: {{.ReferenceRange}}
-# After a restore, take no new payment before the bank is reconciled: it may have been paid already.
-hold-payments: true
-# A seat is one call to the core at a time. The ceiling on seats follows from the core's latency and from
-# the capacity that you state with `netbank policy set`.
-core-seats-auto: true
 
 {{if and .Local (not .Standbys) -}}
 # To scale out, the leader starts workers on this machine. `netbank-lab up` sends customers to them.

@@ -153,7 +153,7 @@ type Policy struct {
 	Seats    int                `json:"seats"`    // the most that may be inside the core at the normal level; 0: see SeatsDerived
 	SeatsMax int                `json:"seatsMax"` // the most that may be set
 	Closed   []string           `json:"closed"`   // classes that are kept out
-	// SeatsDerived takes the place of Seats while the ceiling follows from CoreCapacity, which needs --core-seats-auto.
+	// SeatsDerived takes the place of Seats while the ceiling follows from CoreCapacity.
 	SeatsDerived int `json:"seatsDerived,omitempty"`
 	// RedirectShare is the part of the core's capacity that redirect customers get during a rush of express debits.
 	RedirectShare float64 `json:"redirectShare,omitempty"`

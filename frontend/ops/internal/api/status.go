@@ -108,7 +108,7 @@ type LineStatus struct {
 	NoShows   *float64   `json:"noShows,omitempty"`   // share of those called who do not come; only on the leader
 	Waits     Waits      `json:"waits"`               // of customers admitted by this node since it started
 
-	Fair           bool `json:"fair,omitempty"`           // --fair-line is in force
+	Fair           bool `json:"fair,omitempty"`           // the line has lanes; an older journal gets them once its line is open
 	WaitMaxSeconds int  `json:"waitMaxSeconds,omitempty"` // for newcomers; only while closed
 	// Lanes are the longest lanes of a fair line that is closed, and then all others as one. The pointer keeps LineStatus comparable.
 	Lanes *[]LaneStatus `json:"lanes,omitempty"`
