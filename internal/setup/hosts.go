@@ -60,6 +60,7 @@ func changeHosts(o *Options, out io.Writer) error {
 	case o.Upgrade:
 		text = "upgrade.txt"
 		c.upgradeUnits()
+		c.dropRemovedKeys()
 	case o.Remove != "":
 		text = "remove.txt"
 		c.removeStandby()

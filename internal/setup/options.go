@@ -49,7 +49,7 @@ type Options struct {
 	Add          string `help:"Add a coordinator on this machine to the bank in --dir." placeholder:"HOST" group:"Changing a bank:"`
 	Remove       string `help:"Give up the standby worker on this machine, of the bank in --dir. On loopback, name its folder, such as localhost-2." placeholder:"HOST" group:"Changing a bank:"`
 	Renew        bool   `help:"Renew the certificates that init has issued for the bank in --dir, for two years from now." group:"Changing a bank:"`
-	Upgrade      bool   `help:"Write this version's units and scripts into the folder of the bank in --dir. Settings and keys stay." group:"Changing a bank:"`
+	Upgrade      bool   `help:"Write this version's units and scripts into the folder of the bank in --dir, and remove the settings that this version does not have. Other settings and the keys stay." group:"Changing a bank:"`
 	ForRestore   bool   `help:"With --replace: you will restore the journal on the new node, so it joins no cluster." xor:"restore" group:"Changing a bank:"`
 	AfterRestore bool   `help:"With --replace: the new node joins a bank that was just restored, and is still closed." xor:"restore" group:"Changing a bank:"`
 

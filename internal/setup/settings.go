@@ -36,6 +36,10 @@ func (n Node) Settings(dir string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	return parseSettings(path, text)
+}
+
+func parseSettings(path, text string) (map[string]string, error) {
 	entries, mistakes := yamlfile.Parse([]byte(text))
 	if len(mistakes) > 0 {
 		return nil, fmt.Errorf("%s, line %d: %s", path, mistakes[0].Line, mistakes[0].Problem)
