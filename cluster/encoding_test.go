@@ -9,8 +9,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/internal/waiting/pacing"
 )
 
 // roundTrip draws every field of a record by reflection, so that it detects a field that is added but not encoded. send may first
@@ -39,12 +39,12 @@ func TestEveryRecordSurvivesEncoding(t *testing.T) {
 	})
 	roundTrip(t, func(t *rapid.T, l *Line) Line {
 		l.Watermark, l.Waiting = l.Watermark&math.MaxInt64, l.Waiting&math.MaxInt32
-		rate, wait := rapid.Float64Range(0, signInsMax), rapid.Int64Range(0, gate.WaitKnownMax.Milliseconds())
+		rate, wait := rapid.Float64Range(0, signInsMax), rapid.Int64Range(0, pacing.WaitKnownMax.Milliseconds())
 		l.Pace.PerSecond, l.Pace.Then = rate.Draw(t, "now"), rate.Draw(t, "then")
 		l.Pace.SlowFor = time.Duration(wait.Draw(t, "slow")) * time.Millisecond
 		l.WaitMax = time.Duration(wait.Draw(t, "longest")) * time.Millisecond
 		l.BookLater = time.Duration(wait.Draw(t, "later")) * time.Millisecond
-		seconds := rapid.Int64Range(0, int64(2*gate.WaitKnownMax/time.Second))
+		seconds := rapid.Int64Range(0, int64(2*pacing.WaitKnownMax/time.Second))
 		l.Forecast = time.Duration(seconds.Draw(t, "forecast")) * time.Second
 		l.Stopped = time.Duration(seconds.Draw(t, "stopped")) * time.Second
 		l.incoming = time.Duration(seconds.Draw(t, "incoming")) * time.Second
@@ -52,7 +52,7 @@ func TestEveryRecordSurvivesEncoding(t *testing.T) {
 			clear(l.paused[end:])
 		}
 		l.Lanes = nil // see TestLanesSurviveEncoding
-		var last gate.Turn
+		var last pacing.Turn
 		for i := range l.Pace.Turns { // in ascending order
 			turn := &l.Pace.Turns[i]
 			turn.Ahead, turn.After = last.Ahead+1+turn.Ahead&math.MaxUint16, last.After+time.Duration(wait.Draw(t, "after"))*time.Millisecond

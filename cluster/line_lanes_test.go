@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/stream"
 	"netbank/cluster/stream/wire"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 var (
@@ -170,7 +170,7 @@ func TestLanesSurviveEncoding(t *testing.T) {
 		{Backlog: waiting.Backlog{ID: saleLane, Places: 9}, Watermark: 8, People: 7, Share: 0.5, MeanShare: 1},
 		{Backlog: waiting.Backlog{ID: journal.LineLane{Partner: 1, Preferred: true}}, Share: 0.1, MeanShare: 0.2},
 	}}
-	want.Active[0].Turns = &[gate.GroupsMax]gate.Turn{{Ahead: 9, After: time.Second}}
+	want.Active[0].Turns = &[pacing.GroupsMax]pacing.Turn{{Ahead: 9, After: time.Second}}
 	if got, err := decodeLanes(encodeLanes(want)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v (%v), want %+v", got, err, want)
 	}
@@ -179,7 +179,7 @@ func TestLanesSurviveEncoding(t *testing.T) {
 		func(w *wire.Lanes) { w.CommonTier = journal.Tiers },
 		func(w *wire.Lanes) { w.Active[0].Share = math.NaN() },
 		func(w *wire.Lanes) { w.Active[1].Preferred = false },
-		func(w *wire.Lanes) { w.Active[1].Turns = make([]*wire.Turn, gate.GroupsMax+1) },
+		func(w *wire.Lanes) { w.Active[1].Turns = make([]*wire.Turn, pacing.GroupsMax+1) },
 	} {
 		w := encodeLanes(want)
 		damage(w)

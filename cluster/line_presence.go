@@ -17,20 +17,10 @@ const (
 	presenceReportLifetime = 3 * time.Second
 )
 
-// Looked is LookedIn for a line without lanes.
-func (n *Node) Looked(id journal.PaymentID, place journal.Millis, again time.Duration) {
-	n.LookedIn(journal.LineLane{}, id, place, again)
-}
-
 // LookedIn records a poll: a customer has asked about a place in a lane that was not called yet, and will poll again after
 // a time.
 func (n *Node) LookedIn(lane journal.LineLane, id journal.PaymentID, place journal.Millis, again time.Duration) {
 	n.presence.Polled(n.clock.now(), lane, id, place, again)
-}
-
-// TurnedAway is TurnedAwayFrom for a line without lanes.
-func (n *Node) TurnedAway(id journal.PaymentID, place, expires journal.Millis) {
-	n.TurnedAwayFrom(journal.LineLane{}, id, place, expires)
 }
 
 // TurnedAwayFrom records that a customer was told to leave, because the wait is too long. place is 0 unless the customer has

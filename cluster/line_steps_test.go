@@ -11,6 +11,7 @@ import (
 	"netbank/cluster/journal/command"
 	"netbank/cluster/stream"
 	"netbank/cluster/stream/wire"
+	"netbank/internal/waiting/pacing"
 )
 
 // The leader checks 28 passwords a second for an endless line. After a minute, a worker gets a part of the customers.
@@ -20,9 +21,9 @@ func TestLine_FollowsTheBusiestNodeAfterAScaleOut(t *testing.T) {
 		t.Helper()
 		random, worker := rand.New(rand.NewPCG(1, 2)), &followerSession{}
 		loads := [2]StepLoads{{Passwords: StepLoad{PerSecond: 28, Places: 4096}}, {Passwords: StepLoad{PerSecond: speed, Places: 4096}}}
-		room := gate.NewRoom(gate.FlowCost{Confirm: 1})
+		room := pacing.NewRoom(pacing.FlowCost{Confirm: 1})
 		room.SetStatedCapacity(1000)
-		room.Close(gate.Pace{})
+		room.Close(pacing.Pace{})
 		g := gate.New(gate.Config{})
 		l := &leader{n: &Node{cfg: Config{Steps: func() StepLoads { return loads[0] }}}, gate: g, line: lineController{room: room}}
 		l.sessions = map[journal.NodeID]*followerSession{2: worker}

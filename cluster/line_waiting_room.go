@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/internal/waiting"
 	"netbank/internal/waiting/pacing"
@@ -15,7 +14,7 @@ type Line struct {
 	Closed    bool           // New customers must wait. The manual calls such a line active.
 	Watermark journal.Millis // All places before this time have been called.
 	Waiting   int            // The number of places that have not been called.
-	Pace      gate.Pace
+	Pace      pacing.Pace
 	Passkeys  bool          // The line waits for password checks, and the core has room for customers who need none.
 	WaitMax   time.Duration // The longest wait for which a newcomer may join; 0 means no limit.
 	Fair      bool          // Each partner has its own lanes.

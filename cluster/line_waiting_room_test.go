@@ -10,11 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/stream"
 	"netbank/cluster/stream/wire"
+	"netbank/internal/waiting/pacing"
 )
 
 // withLine is withWorkers with a waiting line, a core that is known to be fast, and nodes that can check two passwords a
@@ -363,7 +363,7 @@ func TestEverythingIsBounded_ImpossibleHeartbeatsAreRefused(t *testing.T) {
 	line(&wire.Line{PerSecond: 1, Then: math.Inf(1)})
 	line(&wire.Line{PerSecond: 1, SlowForMs: -1})
 	line(&wire.Line{PerSecond: 1, SlowForMs: math.MaxInt64})
-	want := Line{Closed: true, Watermark: 7, Waiting: 3, Pace: gate.Pace{PerSecond: 2, Guessed: true, SlowFor: time.Minute, Then: 5}}
+	want := Line{Closed: true, Watermark: 7, Waiting: 3, Pace: pacing.Pace{PerSecond: 2, Guessed: true, SlowFor: time.Minute, Then: 5}}
 	if got, err := decodeLine(encodeLine(&want), nil); err != nil || got != want {
 		t.Errorf("%+v became %+v, %v", want, got, err)
 	}

@@ -15,6 +15,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/replica"
 	"netbank/cluster/stream"
+	"netbank/internal/waiting/pacing"
 	"netbank/internal/waiting/presence"
 )
 
@@ -62,7 +63,7 @@ type Node struct {
 	backlog         atomic.Pointer[BacklogStatus] // set before this node leads
 	archiveWorks    atomic.Bool
 	capacity        atomic.Pointer[capacity.Report]
-	roomSnapshot    atomic.Pointer[gate.RoomSnapshot]
+	roomSnapshot    atomic.Pointer[pacing.RoomSnapshot]
 	flows           atomic.Uint64 // flows let in without a place in the line
 	flowsLost       atomic.Uint64 // how many these were when this node last lost its leader
 	deferrableFlows atomic.Uint64 // the same as flows, for those whose payments can be booked later
@@ -128,7 +129,7 @@ func open(cfg Config, openLog func(replica.Config) (Log, error)) (*Node, error) 
 	n.coreStatus.Store(&CoreStatus{Reachable: true, Since: cfg.Wall()})
 	n.gateSnapshot.Store(&gate.Snapshot{})
 	n.lineState.Store(&Line{})
-	n.roomSnapshot.Store(&gate.RoomSnapshot{})
+	n.roomSnapshot.Store(&pacing.RoomSnapshot{})
 	n.shedAll()
 	n.resolver = newResolver(n)
 	n.metrics = newMetrics(n)

@@ -9,6 +9,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
+	"netbank/internal/waiting/pacing"
 )
 
 // Status is a snapshot of a node for operators. Its parts are read one after the other, up to 250 ms apart.
@@ -50,7 +51,7 @@ type Status struct {
 type LineStatus struct {
 	On bool // Config.Line is set
 	Line
-	Room gate.RoomSnapshot // the leader's capacity estimate; zero while this node does not lead
+	Room pacing.RoomSnapshot // the leader's capacity estimate; zero while this node does not lead
 }
 
 // ClockStatus compares the wall clock with the journal's time.

@@ -5,6 +5,7 @@ import (
 
 	"netbank/cluster/gate"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 // offersMax is how many offers of one partner wait in the gate, as at a real leader.
@@ -18,7 +19,7 @@ type backlog struct {
 	underWay int // offers, and grants without an answer
 	throttle waiting.Throttle
 	movedAt  time.Duration
-	forecast gate.Forecast // as of the last tick
+	forecast pacing.Forecast // as of the last tick
 }
 
 func (b *backlog) length() int { return len(b.bookBy[saleCrowd]) + len(b.bookBy[otherCrowd]) }
@@ -66,7 +67,7 @@ func (r *run) accepts(slot int32) bool {
 }
 
 // tickBacklog ends the payments whose bookBy has passed, renews the offers, and tells the room.
-func (r *run) tickBacklog(load *gate.Load) {
+func (r *run) tickBacklog(load *pacing.Load) {
 	b := &r.backlog
 	if load.Halted && b.length() > 0 && !b.throttle.Probing() {
 		b.throttle.Trip(r.now)
@@ -87,7 +88,7 @@ func (r *run) tickBacklog(load *gate.Load) {
 			}
 		}
 	}
-	state := gate.Backlog{Length: b.length(), Offered: b.offers[saleCrowd] + b.offers[otherCrowd]}
+	state := pacing.Backlog{Length: b.length(), Offered: b.offers[saleCrowd] + b.offers[otherCrowd]}
 	if !load.Halted && !b.throttle.Probing() {
 		b.movedAt = r.now
 		state.Ready = state.Length

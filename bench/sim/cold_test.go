@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"netbank/cluster/gate"
 	"netbank/core-adapter/simulated/congestion"
+	"netbank/internal/waiting/pacing"
 )
 
 // evenCore does ten payments a second: five at a time, in half a second each.
@@ -126,7 +126,7 @@ func TestColdStart_AKnownCoreIsUsedAtOnce(t *testing.T) {
 
 func TestColdStart_WrongKnowledgeIsCorrected(t *testing.T) {
 	t.Parallel()
-	f := func(known gate.CoreProfile, stated, usedLeast, usedMost float64) {
+	f := func(known pacing.CoreProfile, stated, usedLeast, usedMost float64) {
 		t.Helper()
 		s := evenCore(5)
 		s.Known, s.Stated, s.Length = known, stated, 3*time.Minute
@@ -134,8 +134,8 @@ func TestColdStart_WrongKnowledgeIsCorrected(t *testing.T) {
 			t.Errorf("learned %+v, stated %v: want no refusal, and %v to %v %%", known, stated, usedLeast, usedMost)
 		}
 	}
-	f(gate.CoreProfile{PerSecond: 3}, 0, 90, 105)
-	f(gate.CoreProfile{PerSecond: 20, Typing: 30 * time.Second}, 0, 90, 105)
-	f(gate.CoreProfile{}, 20, 90, 105)
-	f(gate.CoreProfile{}, 5, 40, 65) // the room plans with no more than is stated
+	f(pacing.CoreProfile{PerSecond: 3}, 0, 90, 105)
+	f(pacing.CoreProfile{PerSecond: 20, Typing: 30 * time.Second}, 0, 90, 105)
+	f(pacing.CoreProfile{}, 20, 90, 105)
+	f(pacing.CoreProfile{}, 5, 40, 65) // the room plans with no more than is stated
 }

@@ -27,7 +27,7 @@
 // of the try that was answered. A sign-in's time begins when the customer is called from the line or, without a line,
 // on arrival.
 //
-// A policy with a line puts the real gate.Room in front of its gate. Orders live longer than runs, so nobody loses
+// A policy with a line puts the real pacing.Room in front of its gate. Orders live longer than runs, so nobody loses
 // patience in the line, and the clairvoyant may keep a flow waiting there for any time.
 //
 // In a rush, payments may have a bookBy. They are then accepted and booked from a backlog (backlog.go), under one leader.

@@ -7,6 +7,7 @@ import (
 	"netbank/bench/load"
 	"netbank/cluster/gate"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 // Behaviour of customers in the line. A called customer notices it at the next look at the page.
@@ -19,11 +20,11 @@ const (
 	lineSample  = 16_384          // the most customers who are looked at for that
 )
 
-// line is the waiting line of a run. It uses the real gate.Room and waiting.Scheduler.
+// line is the waiting line of a run. It uses the real pacing.Room and waiting.Scheduler.
 type line struct {
-	room    *gate.Room
+	room    *pacing.Room
 	lanes   []lane        // ordered by ID; a line that is not fair has one
-	pace    gate.Pace     // as of the last tick
+	pace    pacing.Pace   // as of the last tick
 	counted time.Duration // when the room was last told who is still there
 
 	scheduler waiting.Scheduler
@@ -58,17 +59,17 @@ type waiter struct {
 func (w *waiter) there(now time.Duration) bool { return w.leaves == 0 || now < w.missed }
 
 // loader is an admission whose load a room can use.
-type loader interface{ Load() gate.Load }
+type loader interface{ Load() pacing.Load }
 
 // flowCost returns what the gate is told about the cost of a flow.
-func (s *Scenario) flowCost() gate.FlowCost {
+func (s *Scenario) flowCost() pacing.FlowCost {
 	of := func(o Operation) float64 {
 		if s.Free[o] {
 			return 0
 		}
 		return o.weight() * s.Misweighed[o]
 	}
-	return gate.FlowCost{SignIn: of(SignIn), View: of(View), Confirm: of(Confirm)}
+	return pacing.FlowCost{SignIn: of(SignIn), View: of(View), Confirm: of(Confirm)}
 }
 
 // openLine puts a room in front of the admission, if the policy has a line.
@@ -76,20 +77,20 @@ func (r *run) openLine() {
 	if !r.policy.Line {
 		return
 	}
-	closed, pace, known := false, gate.Pace{}, r.s.Known
+	closed, pace, known := false, pacing.Pace{}, r.s.Known
 	if r.line != nil {
 		closed, pace, known = r.line.room.Closed(), r.line.room.Pace(), r.line.room.CoreProfile()
 	} else {
 		r.line = newLine(r.s.rush)
 		r.events.add(lineTick, lineDue, 0, 0)
 	}
-	r.line.room = gate.NewRoom(r.s.flowCost())
+	r.line.room = pacing.NewRoom(r.s.flowCost())
 	r.line.room.SetStatedCapacity(r.s.Stated)
 	r.line.room.SetCoreProfile(known)
 	if g, ok := r.adm.(*gate.Gate); ok {
 		// Debits are guaranteed all that the room's redirect share leaves.
 		shares := &r.ranks.shares
-		shares[gate.Express] = 1 - gate.RedirectShareMin - shares[gate.SignIn]
+		shares[gate.Express] = 1 - pacing.RedirectShareMin - shares[gate.SignIn]
 		if r.sizing != nil {
 			redirectShare := cmp.Or(r.s.redirectShare, installedRedirectShare)
 			r.line.room.SetRedirectShare(redirectShare)
@@ -248,9 +249,9 @@ func (l *line) stand(now time.Duration) {
 	}
 }
 
-func (l *lane) groups(now time.Duration) []gate.Group {
-	n := min(l.length(), gate.GroupsMax)
-	groups := make([]gate.Group, n)
+func (l *lane) groups(now time.Duration) []pacing.Group {
+	n := min(l.length(), pacing.GroupsMax)
+	groups := make([]pacing.Group, n)
 	for i := range n {
 		people := l.waiting[l.next+i*l.length()/n : l.next+(i+1)*l.length()/n]
 		g := &groups[i]

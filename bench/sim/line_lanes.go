@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"netbank/cluster/gate"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 // The crowds of a rush: the customers of the sale, and perhaps others beside them.
@@ -73,7 +73,7 @@ func (l *lane) backlog() waiting.Backlog { return waiting.Backlog{ID: l.id, Plac
 
 func (l *line) forecastLanes(now time.Duration) {
 	lanes := make([]waiting.Lane, crowds)
-	var groups [crowds][]gate.Group
+	var groups [crowds][]pacing.Group
 	for i := range lanes {
 		lanes[i].Backlog = l.lanes[i].backlog()
 		groups[i] = l.lanes[i].groups(now)

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"netbank/bench/load"
-	"netbank/cluster/gate"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 // rush extends a scenario by what decides a long sale: payments expire, pages poll as the real ones do, and a step other
@@ -61,16 +61,16 @@ func (x *rush) rateAt(now time.Duration) (perSecond float64) {
 }
 
 // steps returns what the nodes would report to the leader.
-func (r *run) steps() gate.Steps {
-	step := gate.Step{PerSecond: r.s.rush.rateAt(r.now), Wait: max(r.rush.stepFree-r.now, 0)}
+func (r *run) steps() pacing.Steps {
+	step := pacing.Step{PerSecond: r.s.rush.rateAt(r.now), Wait: max(r.rush.stepFree-r.now, 0)}
 	r.rush.throttled = r.rush.throttled || step.Wait > time.Second
 	switch {
 	case !r.s.rush.messages:
-		return gate.Steps{Passwords: step}
+		return pacing.Steps{Passwords: step}
 	case r.rush.throttled:
-		return gate.Steps{Messages: step}
+		return pacing.Steps{Messages: step}
 	}
-	return gate.Steps{}
+	return pacing.Steps{}
 }
 
 // begin starts the flow of a customer who has been let in.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"netbank/bench/load"
-	"netbank/cluster/gate"
 	"netbank/core-adapter/simulated/congestion"
+	"netbank/internal/waiting/pacing"
 )
 
 // Seeds of runs.
@@ -38,12 +38,12 @@ type Scenario struct {
 	// Think is the mean time before the confirmation. 0 counts as 11 s, for checking payee and amount, taking out the
 	// telephone and typing the code.
 	Think   time.Duration
-	Pages   int              // over which Think is spread, each with a time of its own; 0 counts as 1
-	Known   gate.CoreProfile // what the first leader finds in the journal
-	Stated  float64          // the capacity that an operator has stated, in the gate's units of work per second
-	Free    [Operations]bool // operations that the bank answers without the core
-	Nodes   []time.Duration  // one-way delays to the leader; none counts as three nodes with 0.2 ms, 0.5 ms and 1 ms
-	Changes []Change         // changes of leader, in the order of At
+	Pages   int                // over which Think is spread, each with a time of its own; 0 counts as 1
+	Known   pacing.CoreProfile // what the first leader finds in the journal
+	Stated  float64            // the capacity that an operator has stated, in the gate's units of work per second
+	Free    [Operations]bool   // operations that the bank answers without the core
+	Nodes   []time.Duration    // one-way delays to the leader; none counts as three nodes with 0.2 ms, 0.5 ms and 1 ms
+	Changes []Change           // changes of leader, in the order of At
 	// Misweighed multiplies the weights that the gate is told; 0 counts as 1.
 	Misweighed [Operations]float64
 

@@ -125,7 +125,7 @@
 //
 // The gate measures no time, retries nothing, remembers no payments, and does not know what a call is about. It has no
 // aging: work that waits long gets no better priority, because deadlines, guaranteed shares and turns protect it.
-// Room decides how many customers may begin; their calls are offered to the gate like all others. Its code is in
+// pacing.Room decides how many customers may begin; their calls are offered to the gate like all others. Its code is in
 // netbank/internal/waiting/pacing.
 //
 // # Sources

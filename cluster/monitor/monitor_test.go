@@ -14,6 +14,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
+	"netbank/internal/waiting/pacing"
 )
 
 // fakeNode has no journal. The system tests cover what is read from one, and recorded in it.
@@ -184,16 +185,16 @@ func TestTheQueueIsSampledFromTheGate(t *testing.T) {
 }
 
 func TestTheLinesWaitFollowsFromItsLengthAndPresentPace(t *testing.T) {
-	f := func(pace gate.Pace, there float64, want time.Duration) {
+	f := func(pace pacing.Pace, there float64, want time.Duration) {
 		t.Helper()
 		if got := lineWait(&pace, 37, there); got != want {
 			t.Errorf("37 at %+v, of whom %v are there: %v, want %v", pace, there, got, want)
 		}
 	}
-	f(gate.Pace{}, 0, 0)
-	f(gate.Pace{PerSecond: 1, SlowFor: 15 * time.Second, Then: 22}, 0, 37*time.Second) // with the recovery, 16 s
-	f(gate.Pace{PerSecond: 1}, 40, 37*time.Second)
-	f(gate.Pace{PerSecond: 2}, 30, 15*time.Second)
+	f(pacing.Pace{}, 0, 0)
+	f(pacing.Pace{PerSecond: 1, SlowFor: 15 * time.Second, Then: 22}, 0, 37*time.Second) // with the recovery, 16 s
+	f(pacing.Pace{PerSecond: 1}, 40, 37*time.Second)
+	f(pacing.Pace{PerSecond: 2}, 30, 15*time.Second)
 }
 
 func TestANodesCountersCountFromItsFirstReportAndAfterARestart(t *testing.T) {

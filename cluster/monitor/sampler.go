@@ -10,6 +10,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
+	"netbank/internal/waiting/pacing"
 )
 
 // readingAgeMax is how old a reading of the totals may be for the difference to count as one second's.
@@ -311,7 +312,7 @@ func longestLaneWait(line *cluster.Line) (longest time.Duration) {
 
 // lineWait returns how long the line takes at its present pace, without those who have left if that is known; 0: nobody can say.
 // Customers are told a forecast, in which a slow core recovers. Operators need the wait if it does not.
-func lineWait(pace *gate.Pace, waiting int, there float64) time.Duration {
+func lineWait(pace *pacing.Pace, waiting int, there float64) time.Duration {
 	if _, _, known := pace.Wait(waiting); !known {
 		return 0
 	}

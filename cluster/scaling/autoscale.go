@@ -15,6 +15,7 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/cluster/scaling/expansion"
 	"netbank/internal/ticks"
+	"netbank/internal/waiting/pacing"
 )
 
 // ownerTimeout bounds the question whether something else, such as Kubernetes' autoscaler, controls the workers. It is
@@ -154,7 +155,7 @@ func (as *Autoscaler) sample() expansion.Sample {
 }
 
 // lineState returns what the line waits for.
-func lineState(room *gate.RoomSnapshot) expansion.Line {
+func lineState(room *pacing.RoomSnapshot) expansion.Line {
 	switch {
 	case !room.Closed:
 		return expansion.LineOpen

@@ -9,6 +9,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/scaling/expansion"
+	"netbank/internal/waiting/pacing"
 )
 
 // Whatever a slow core makes wait or has refused says so: it is what more workers do not help against.
@@ -80,16 +81,16 @@ func TestAWorkerThatIsDrainedBeforeItsFirstCustomerIsNotWaitedFor(t *testing.T) 
 }
 
 func TestOnlyAClosedLineThatNoSharedStepLimitsWaitsForDeferrableSignIns(t *testing.T) {
-	f := func(room gate.RoomSnapshot, want expansion.Line) {
+	f := func(room pacing.RoomSnapshot, want expansion.Line) {
 		t.Helper()
 		if got := lineState(&room); got != want {
 			t.Errorf("%+v: %v, want %v", room, got, want)
 		}
 	}
-	f(gate.RoomSnapshot{Closed: true, DeferrableSignIns: true}, expansion.LineForDeferrableSignIns)
-	f(gate.RoomSnapshot{Closed: true, DeferrableSignIns: true, SignIns: true}, expansion.LineForDeferrableSignIns)
-	f(gate.RoomSnapshot{Closed: true, DeferrableSignIns: true, Messages: true}, expansion.LineForMessages)
-	f(gate.RoomSnapshot{Closed: true, DeferrableSignIns: true, Provider: true}, expansion.LineForIdentityProvider)
-	f(gate.RoomSnapshot{Closed: true}, expansion.LineForCore)
-	f(gate.RoomSnapshot{DeferrableSignIns: true}, expansion.LineOpen)
+	f(pacing.RoomSnapshot{Closed: true, DeferrableSignIns: true}, expansion.LineForDeferrableSignIns)
+	f(pacing.RoomSnapshot{Closed: true, DeferrableSignIns: true, SignIns: true}, expansion.LineForDeferrableSignIns)
+	f(pacing.RoomSnapshot{Closed: true, DeferrableSignIns: true, Messages: true}, expansion.LineForMessages)
+	f(pacing.RoomSnapshot{Closed: true, DeferrableSignIns: true, Provider: true}, expansion.LineForIdentityProvider)
+	f(pacing.RoomSnapshot{Closed: true}, expansion.LineForCore)
+	f(pacing.RoomSnapshot{DeferrableSignIns: true}, expansion.LineOpen)
 }

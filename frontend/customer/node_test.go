@@ -231,11 +231,7 @@ func (n *faultyNode) LookedIn(_ journal.LineLane, id journal.PaymentID, place jo
 	record(n, &n.looked, pollRecord{id, place, again})
 }
 
-func (n *faultyNode) TurnedAwayFrom(_ journal.LineLane, id journal.PaymentID, place, expires journal.Millis) {
-	n.TurnedAway(id, place, expires)
-}
-
-func (n *faultyNode) TurnedAway(id journal.PaymentID, place, _ journal.Millis) {
+func (n *faultyNode) TurnedAwayFrom(_ journal.LineLane, id journal.PaymentID, place, _ journal.Millis) {
 	record(n, &n.looked, pollRecord{id, place, 0})
 }
 

@@ -13,10 +13,10 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/internal/banktest/nodetest"
+	"netbank/internal/waiting/pacing"
 	"netbank/session"
 )
 
@@ -158,7 +158,7 @@ func TestPageHeader_TheSameWordsHaveTheSameCode(t *testing.T) {
 
 func TestPageHeader_NamesEachStepOfAPaymentThroughTheLine(t *testing.T) {
 	withQueue(t, func(t *testing.T, h *queue, v *browser) {
-		h.bank.line.Pace = gate.Pace{PerSecond: 2}
+		h.bank.line.Pace = pacing.Pace{PerSecond: 2}
 		h.close(true)
 		_, link := h.pay()
 		p := v.open(link).wantName(t, "line")
@@ -248,7 +248,7 @@ func TestPageHeader_RepeatsNothingOfTheRequest(t *testing.T) {
 
 func TestPageHeader_NamesALineThatIsTooLong(t *testing.T) {
 	withWaitingRoom(t, func(t *testing.T, h *fixture, v *browser) {
-		h.bank.line.Pace = gate.Pace{PerSecond: 0.01}
+		h.bank.line.Pace = pacing.Pace{PerSecond: 0.01}
 		h.crowd(2)
 		_, link := h.pay(func(c *command.CreatePayment) { c.ExpiresMs = int64(h.bank.Now()) + time.Minute.Milliseconds() })
 		v.open(link).wantName(t, "refused; why=line-too-long")

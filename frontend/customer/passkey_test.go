@@ -14,6 +14,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/web"
+	"netbank/internal/waiting/pacing"
 	"netbank/session/passkeytest"
 )
 
@@ -336,7 +337,7 @@ func TestPasskey_SignsInWhereItCan(t *testing.T) {
 
 func TestFairLine_APasskeyNeedsNoTurnWhilePasswordsAreTheLimit(t *testing.T) {
 	withOwner(t, func(t *testing.T, h *fixture, o owner) {
-		h.pages.Line, h.bank.line.Pace = true, gate.Pace{PerSecond: 2}
+		h.pages.Line, h.bank.line.Pace = true, pacing.Pace{PerSecond: 2}
 		h.close(true)
 		h.crowd(2)
 		_, link := h.pay()

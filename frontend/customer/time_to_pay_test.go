@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/internal/waiting/pacing"
 )
 
 // wantTurnedAway wants the page that leads back to the shop, asks for nothing and stays.
@@ -152,7 +152,7 @@ func TestRefusedMeansNotCharged_NobodyIsTurnedAwayWithoutTheLeadersWord(t *testi
 
 func BenchmarkPoll(b *testing.B) {
 	h := newFixture(b)
-	h.pages.Line, h.bank.line.Pace = true, gate.Pace{PerSecond: 2}
+	h.pages.Line, h.bank.line.Pace = true, pacing.Pace{PerSecond: 2}
 	h.close(true)
 	_, link := h.pay()
 	v := h.browser()

@@ -7,6 +7,7 @@ import (
 	"netbank/cluster/capacity"
 	"netbank/cluster/gate"
 	"netbank/frontend/web"
+	"netbank/internal/waiting/pacing"
 )
 
 // waitCause is why customers wait in line. Apps get the value, and pages show the sentence line-cause-VALUE.
@@ -35,7 +36,7 @@ func (c *Pages) waitCause() waitCause {
 
 // waitRange returns the range in which a customer's turn is expected. While nobody can pay, the line's pace is that from
 // before, and says nothing.
-func (w waitCause) waitRange(pace *gate.Pace, ahead int) (from, to time.Duration, known bool) {
+func (w waitCause) waitRange(pace *pacing.Pace, ahead int) (from, to time.Duration, known bool) {
 	if w != causeBusy {
 		return 0, 0, false
 	}

@@ -51,34 +51,14 @@ func (c *Pages) claimPreference(q *request, commonTier uint8) bool {
 	return known && tier < commonTier && c.preferred.Take(binary.BigEndian.AppendUint64(nil, uint64(customer))) == 0
 }
 
-// laneRecorder is a Bank that finds out for each lane who has left, and calls others in their place.
-type laneRecorder interface {
-	LookedIn(lane journal.LineLane, id journal.PaymentID, place journal.Millis, again time.Duration)
-	TurnedAwayFrom(lane journal.LineLane, id journal.PaymentID, place, expires journal.Millis)
-}
-
-// turnAwayRecorder is a Bank whose line calls others in place of those who were turned away.
-type turnAwayRecorder interface {
-	TurnedAway(id journal.PaymentID, place, expires journal.Millis)
-}
-
-var (
-	_ laneRecorder     = (*cluster.Node)(nil)
-	_ turnAwayRecorder = (*cluster.Node)(nil)
-)
-
 func (c *Pages) recordPoll(q *request, again time.Duration) {
-	if bank, ok := c.Bank.(laneRecorder); ok && q.lane.Partner != 0 {
-		bank.LookedIn(q.lane, q.payment.ID, q.waits, again)
-	} else {
-		c.Bank.Looked(q.payment.ID, q.waits, again)
-	}
+	c.Bank.LookedIn(q.lane, q.payment.ID, q.waits, again)
 }
 
 func (c *Pages) recordTurnAway(q *request) {
-	if bank, ok := c.Bank.(laneRecorder); ok && q.waits != 0 && q.lane.Partner != 0 {
-		bank.TurnedAwayFrom(q.lane, q.payment.ID, q.waits, q.payment.Expires)
-	} else if bank, ok := c.Bank.(turnAwayRecorder); ok {
-		bank.TurnedAway(q.payment.ID, q.waits, q.payment.Expires)
+	var lane journal.LineLane
+	if q.waits != 0 {
+		lane = q.lane
 	}
+	c.Bank.TurnedAwayFrom(lane, q.payment.ID, q.waits, q.payment.Expires)
 }

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 // annasTier is that of the fixture's customers.
@@ -18,7 +18,7 @@ const annasTier = 2
 func (h *fixture) closeWithLanes(commonTier uint8, places int) {
 	h.t.Helper()
 	h.pages.Line = true
-	h.bank.line.Pace = gate.Pace{PerSecond: 2}
+	h.bank.line.Pace = pacing.Pace{PerSecond: 2}
 	sale := waiting.Lane{Backlog: waiting.Backlog{ID: journal.LineLane{Partner: 1}, Places: places}, Share: 0.5}
 	h.bank.line.Lanes = &waiting.Lanes{Active: []waiting.Lane{sale}, IdleShare: 0.5, CommonTier: commonTier}
 	h.bank.Must(&journal.Command{Body: &command.Command_MoveLine{MoveLine: &command.MoveLine{Closed: true, Fair: new(true)}}})

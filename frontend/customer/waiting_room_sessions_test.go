@@ -3,12 +3,12 @@ package customer
 import (
 	"testing"
 
-	"netbank/cluster/gate"
+	"netbank/internal/waiting/pacing"
 )
 
 func TestFairLine_ASessionNeedsNoTurnWhilePasswordsAreTheLimit(t *testing.T) {
 	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
-		h.pages.Line, h.bank.line.Pace = true, gate.Pace{PerSecond: 2}
+		h.pages.Line, h.bank.line.Pace = true, pacing.Pace{PerSecond: 2}
 		_, link := h.pay()
 		v.signIn(link, "anna")
 		_, link = h.pay()

@@ -19,12 +19,13 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/internal/waiting/pacing"
 )
 
 // withWaitingRoom runs a test whose waiting room is closed. The test calls the customers.
 func withWaitingRoom(t *testing.T, test scenario) {
 	withBank(t, func(t *testing.T, h *fixture, v *browser) {
-		h.pages.Line, h.bank.line.Pace = true, gate.Pace{PerSecond: 2}
+		h.pages.Line, h.bank.line.Pace = true, pacing.Pace{PerSecond: 2}
 		h.close(true)
 		test(t, h, v)
 	})

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/internal/waiting/pacing"
 )
 
 // claims sets the cookie with which the pages' script says whether the browser has WebAuthn.
@@ -36,7 +36,7 @@ func TestWithoutWebAuthn_TheNextFactorLeadsAndNoPageOffersAPasskey(t *testing.T)
 			none(o.choose(o.open(link))).want(t, 200, h.says("message-send"))
 			none(o.open("/factors/new")).want(t, 200, h.says("passkeys-elsewhere"))
 
-			h.pages.Line, h.bank.line.Pace, h.bank.line.Passkeys = true, gate.Pace{PerSecond: 2}, true
+			h.pages.Line, h.bank.line.Pace, h.bank.line.Passkeys = true, pacing.Pace{PerSecond: 2}, true
 			h.close(true)
 			h.crowd(2)
 			_, link = h.pay()

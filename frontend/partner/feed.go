@@ -14,6 +14,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 const (
@@ -106,7 +107,7 @@ func (a *API) redirectChannel(r *capacity.Report, p *partner) (c capacity.Channe
 		c.Wait += wait
 		c.Spared = line.Lanes != nil && wait < waiting.Notice
 	} else if lane.Pace.PerSecond > 0 && !lane.Pace.Guessed {
-		c.Wait = gate.WaitKnownMax
+		c.Wait = pacing.WaitKnownMax
 	}
 	c.Busy = c.Busy || !c.Spared
 	return c, known

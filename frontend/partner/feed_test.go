@@ -12,6 +12,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
 	"netbank/internal/waiting"
+	"netbank/internal/waiting/pacing"
 )
 
 func maintenance(start journal.Millis, length time.Duration) journal.Activation {
@@ -40,7 +41,7 @@ func TestCapacity(t *testing.T) {
 		})
 	}
 	line := func(h *saleFixture, waiting int) {
-		h.api.bank = lined{h.bank, cluster.Line{Closed: true, Waiting: waiting, Pace: gate.Pace{PerSecond: 10}}}
+		h.api.bank = lined{h.bank, cluster.Line{Closed: true, Waiting: waiting, Pace: pacing.Pace{PerSecond: 10}}}
 	}
 	f("calm", func(*saleFixture) {}, `{"advice":"open","grantedTps":0,"recentTps":0.0,"expectedWaitSeconds":{"redirect":0,"express":0},`+
 		`"channels":{"redirect":"open","bookLater":"open","express":"open"},"stale":false,"ageMs":0,"asOf":"2027-11-11T04:00:00.000Z"}`)
@@ -65,7 +66,7 @@ func TestCapacity(t *testing.T) {
 	f("a line that hardly does", shortLived(50), `"advice":"full"`, `"redirect":5,`)
 	f("a line that leaves time to pay only by a guess", func(h *saleFixture) {
 		shortLived(20)(h)
-		h.api.bank = lined{h.bank, cluster.Line{Closed: true, Waiting: 20, Pace: gate.Pace{PerSecond: 10, Guessed: true}}}
+		h.api.bank = lined{h.bank, cluster.Line{Closed: true, Waiting: 20, Pace: pacing.Pace{PerSecond: 10, Guessed: true}}}
 	}, `"redirect":"full"`)
 	amongOrdinary := func(short int) func(*saleFixture) {
 		return func(h *saleFixture) {
@@ -91,7 +92,7 @@ func TestCapacity(t *testing.T) {
 			lane := waiting.Lane{Backlog: waiting.Backlog{ID: journal.LineLane{Partner: by}, Places: 450}, Share: 0.5}
 			h.bank.load.Busy = true
 			lanes := &waiting.Lanes{Active: []waiting.Lane{lane}, IdleShare: 0.5}
-			h.api.bank = lined{h.bank, cluster.Line{Closed: true, Waiting: 450, Pace: gate.Pace{PerSecond: 10}, Lanes: lanes, WaitMax: waitMax}}
+			h.api.bank = lined{h.bank, cluster.Line{Closed: true, Waiting: 450, Pace: pacing.Pace{PerSecond: 10}, Lanes: lanes, WaitMax: waitMax}}
 		}
 	}
 	f("its own lane", sale(1, 2*time.Minute), `"advice":"busy"`, `"redirect":90,`)

@@ -22,6 +22,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
+	"netbank/internal/waiting/pacing"
 	"netbank/tests/programs"
 )
 
@@ -121,7 +122,7 @@ func (m *incident) port(t *testing.T) http.Handler {
 	status := cluster.Status{Node: 1, Role: "leader", Core: cluster.CoreStatus{Reachable: true}, Gate: gate.Snapshot{Taken: 12, Limit: 64}}
 	status.Gate.QueuedBy[gate.Confirm], status.Gate.Wait[gate.Confirm] = 1170, 1500*time.Millisecond
 	status.Line.On, status.Counts.Contradictions, status.Counts.ByState[journal.StateInDoubt] = true, 2, 7
-	status.Line.Line = cluster.Line{Closed: true, Waiting: 12_000, Watermark: journal.MillisOf(time.Now()), Pace: gate.Pace{PerSecond: 28}}
+	status.Line.Line = cluster.Line{Closed: true, Waiting: 12_000, Watermark: journal.MillisOf(time.Now()), Pace: pacing.Pace{PerSecond: 28}}
 	port, err := ops.New(ops.Config{
 		Bank: &console{status: status}, Cluster: coordinators(troubled), Levers: logged{rush()}, Monitor: m, Gatherer: prometheus.NewRegistry(),
 		Tokens: func() ops.Tokens { return ops.Tokens{Operator: strings.Repeat("x", 32)} }, BankName: "Bank of Demonstration", Logger: slog.New(slog.DiscardHandler),

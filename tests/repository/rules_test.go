@@ -61,7 +61,7 @@ const yamlReader = "core-adapter/yamlfile"
 // waitingRules is one too, because the pages and the simulator share it.
 const waitingRules = "internal/waiting"
 
-// pacing is one too, because the gate has aliases for its types.
+// pacing is one too, because the gate, the leader and the simulator share it.
 const pacing = "internal/waiting/pacing"
 
 // presence is one too, because it alone of the waiting room's packages reads messages between nodes.
@@ -145,9 +145,9 @@ func TestImportsRunOneWay(t *testing.T) {
 		authenticator:     {},
 		"deploy":          {},
 		"docs":            {},
-		"bench":           {"core-adapter", "cluster/gate", waitingRules, sizing, authenticator, passwordHash}, // the congestion models and the gate, for simulations in virtual time
+		"bench":           {"core-adapter", "cluster/gate", waitingRules, pacing, sizing, authenticator, passwordHash}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
-			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, conditions, dialer, authenticator, passwordHash,
+			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, pacing, conditions, dialer, authenticator, passwordHash,
 			secretFile, textFile, ticks, kubeAPI, outliers, identityClient,
 		},
 	}

@@ -8,9 +8,9 @@ import (
 
 	"netbank/bench/audit"
 	"netbank/bench/flow"
-	"netbank/cluster/gate"
 	"netbank/frontend/ops"
 	"netbank/internal/lab"
+	"netbank/internal/waiting/pacing"
 )
 
 // The load and the core of a day. Rates are per second; the hashes must fit two processors beside the bank.
@@ -41,7 +41,7 @@ func (t *trial) stateCapacity() error {
 	}
 	capacity := dayServers(t.rate) * serverRate
 	percent := 80 * (capacity - t.rate) / capacity
-	share := max(float64(percent)/100, gate.RedirectShareMin)
+	share := max(float64(percent)/100, pacing.RedirectShareMin)
 	next := ops.PolicyRequest{Fence: now.Version, Shares: now.Shares, CoreCapacity: &capacity, RedirectShare: &share, Reason: "chaos"}
 	return t.rig.operate(t.rig.nodes[0], http.MethodPost, "/api/v1/policy", &next, nil)
 }
