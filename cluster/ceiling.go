@@ -31,11 +31,6 @@ func (n *Node) Seats() SeatsStatus {
 	return s
 }
 
-// Ceiling returns the most seats that a level can have.
-func (n *Node) Ceiling(level uint32) int {
-	return n.Seats().Ceilings[min(level, journal.LevelEmergency)]
-}
-
 func (c *Config) sizing() sizing.Config {
 	return sizing.Config{Gate: c.Gate, Reserve: c.Reserve, Emergency: c.Emergency, AutoCeiling: c.AutoCeiling, Line: c.Line}
 }

@@ -32,8 +32,8 @@ func TestSeatsAreExact_PolicySurvivesALeaderChange(t *testing.T) {
 		r.insideAtMost(5)
 		r.setPolicy(func(p *command.PutPolicy) { p.Seats = 2 })
 		r.insideAtMost(2)
-		if r.node.Ceiling(journal.LevelNormal) != 2 || r.node.Ceiling(journal.LevelReserve) != 8 {
-			t.Errorf("levels of %d and %d seats", r.node.Ceiling(journal.LevelNormal), r.node.Ceiling(journal.LevelReserve))
+		if r.node.Seats().Ceilings[journal.LevelNormal] != 2 || r.node.Seats().Ceilings[journal.LevelReserve] != 8 {
+			t.Errorf("levels of %d and %d seats", r.node.Seats().Ceilings[journal.LevelNormal], r.node.Seats().Ceilings[journal.LevelReserve])
 		}
 		r.log.depose(vanishes)
 		r.log.elect()
