@@ -3,6 +3,7 @@ package repository
 import (
 	"bytes"
 	"go/ast"
+	"go/build"
 	"go/constant"
 	"go/importer"
 	"go/parser"
@@ -223,7 +224,11 @@ func (c *codeValues) lookUp(t *testing.T, source string) (all []string) {
 
 func (c *codeValues) read(t *testing.T, folder string) map[string]string {
 	t.Helper()
-	p, set := list(t, "-find", "./"+folder)[0], token.NewFileSet()
+	p, err := build.ImportDir(filepath.Join(root, folder), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	set := token.NewFileSet()
 	var files []*ast.File
 	for _, name := range p.GoFiles {
 		f, err := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
@@ -235,7 +240,7 @@ func (c *codeValues) read(t *testing.T, folder string) map[string]string {
 	open := func(path string) (io.ReadCloser, error) { return os.Open(c.exports[path]) }
 	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}}
 	config := types.Config{Importer: importer.ForCompiler(set, "gc", open)}
-	checked, err := config.Check(p.ImportPath, set, files, info)
+	checked, err := config.Check("netbank/"+folder, set, files, info)
 	if err != nil {
 		t.Fatal(err)
 	}
