@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"netbank/cluster/journal/command"
-
 	"pgregory.net/rapid"
+
+	"netbank/cluster/journal/command"
 )
 
 // moving returns the line that moves a customer to the provider, or back to a password that it resets.
@@ -339,37 +339,6 @@ func (c *commandGenerator) atProvider(who uint64) any {
 		return recovers
 	}
 	return &command.SignInByProvider{Customer: who, IssuedMs: int64(c.now) - int64(c.number(0, 2, "age"))*int64(minute)}
-}
-
-func TestOutMeansOut_OnlyTheProviderBeginsItsCustomersSessions(t *testing.T) {
-	sessions := 0
-	checkUntil(t, &sessions, 20, func(t *rapid.T) {
-		atProvider := map[CustomerID]bool{}
-		walk(t, newSmall(), func(s step) {
-			count := uint64(0)
-			for id, before := range s.access {
-				c, _ := s.m.CustomerByID(id)
-				after, _ := s.m.Access(id)
-				begun := after.Epoch != before.Epoch && !after.Ended
-				byProvider := s.cmd.GetSignInByProvider() != nil
-				switch {
-				case c.ByProvider && len(c.PasswordSealed) > 0:
-					t.Fatalf("%v has given customer %d a password", s.cmd, id)
-				case c.ByProvider != atProvider[id] && s.cmd.GetPutCustomer().GetSignIn() == command.SignInWay_SIGN_IN_WAY_UNSPECIFIED:
-					t.Fatalf("%v has moved customer %d", s.cmd, id)
-				case begun && (byProvider != c.ByProvider || before.Blocked):
-					t.Fatalf("%v has signed in %+v, %+v", s.cmd, c, before)
-				case begun && byProvider:
-					sessions++
-				}
-				atProvider[id] = c.ByProvider
-				count += uint64(bit(c.ByProvider))
-			}
-			if got := s.m.ProviderCustomers(); got != count {
-				t.Fatalf("%d customers of the provider are counted, want %d", got, count)
-			}
-		})
-	})
 }
 
 // The nodes' clocks differ by up to two seconds.

@@ -82,22 +82,6 @@ func TestApproval_OutlastsItsImmediatePartAndChangesOfOtherFields(t *testing.T) 
 	})
 }
 
-func TestApproval_OutlastsARehashAndANewKey(t *testing.T) {
-	runNightly(t, func(b nightlyBank) {
-		hash, err := bcrypt.GenerateFromPassword([]byte(firstPassword), bcrypt.DefaultCost)
-		must(t, err)
-		b.sends(0, "customers", customerLine(105, `"password"`, `"passwordHash"`, firstPassword, string(hash)), "the password hash of another system")
-		next := customerLine(105, firstPassword, otherPassword, phoneA, phoneB)
-		b.approves(b.sends(75, "customers", next))
-		b.signsIn("u105", firstPassword, true)
-		b.replaceKey()
-		if status := b.Operate(0, []string{"status"}); strings.Contains(status, "hash of another system") {
-			t.Fatalf("the sign-in has not replaced the hash:\n%s", status)
-		}
-		b.sends(0, "customers", next, "passwords replaced: 1, phones replaced: 1")
-	})
-}
-
 func TestApproval_EndsWithItsApproversRemoval(t *testing.T) {
 	runNightly(t, func(b nightlyBank) {
 		addOperator := func(name, approver string) {

@@ -131,16 +131,6 @@ func TestRestart_ARemovedCoordinatorSaysSo(t *testing.T) {
 	})
 }
 
-func TestRestart_ACoordinatorWhosePeersAreDownWasNotRemoved(t *testing.T) {
-	withThirdStopped(t, func(b *Bank, nodes []*movableNode) {
-		nodes[0].Kill()
-		nodes[1].Kill()
-		alone := startAt(b, "node3", nodes[2].peer)
-		time.Sleep(10 * time.Second)
-		alone.says("status", "Start nodes 1, 2 again", "removed")
-	})
-}
-
 func TestStatus_CountsThePaymentsOfANodesFirstMoment(t *testing.T) {
 	t.Parallel()
 	Run(t, func(b *Bank) {

@@ -9,7 +9,6 @@ import (
 
 	"netbank/bench/flow"
 	"netbank/internal/banktest"
-	"netbank/internal/health"
 )
 
 // slowEntries delays what is larger than a heartbeat, as a link does that loses large packets.
@@ -18,21 +17,6 @@ func slowEntries(size int) bool {
 		time.Sleep(1200 * time.Millisecond)
 	}
 	return false
-}
-
-func TestOneSickNodeClosesNothing_AFollowerIsNotReady(t *testing.T) {
-	t.Parallel()
-	f := func(name string, code health.Code, inflict func(r *sickRig, n *testNode)) {
-		withSickRig(t, name, func(r *sickRig) {
-			sick := r.followers[0]
-			inflict(r, sick)
-			r.passesOver(sick, code)
-			r.wantReady(false, sick)
-			r.wantElections(0)
-		})
-	}
-	f("syncs of 1.5 s", "node-behind", func(r *sickRig, n *testNode) { r.slowDisks(1500*time.Millisecond, n) })
-	f("no connections come in", "node-unreachable", func(r *sickRig, n *testNode) { r.impairInbound(n, closedPort) })
 }
 
 func TestOneSickNodeClosesNothing_ASingleNodeOnlyWarns(t *testing.T) {

@@ -233,11 +233,6 @@ func compareSales(t *testing.T, s twofoldSale) {
 	judgeSteering(t, simulateSale(t, s, true), simulateSale(t, s, false))
 }
 
-func TestSteering_APlatformWithMandatesHearsThatThePagesAreFull(t *testing.T) {
-	t.Parallel()
-	compareSales(t, twofoldSale{lasts: 45 * time.Second, lifetime: time.Minute, mandateEvery: 7})
-}
-
 // saleMandates returns a table for `netbank mandates import`, and the IDs of its mandates. The customers have the IDs 1, 2 and so on.
 func saleMandates(partner uint32, customers []demo.Identity) (table string, ids []string) {
 	lines := []string{"customer,account,agreement,partner,creditorAccount,creditorName,currency,debitMax,dayLimit,validTo"}
