@@ -31,6 +31,7 @@ import (
 	"netbank/frontend/ops"
 	"netbank/internal/lab/harness"
 	"netbank/internal/setup"
+	"netbank/tests/long"
 	"netbank/tests/programs"
 )
 
@@ -53,17 +54,13 @@ func TestLocustCountsWhatTheAuditCounts(t *testing.T) {
 }
 
 func TestJMeterCountsWhatTheAuditCounts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("`make test-long` installs and runs JMeter")
-	}
+	long.Only(t)
 	needs(t, "bash", "jmeter")
 	countsWhatTheAuditCounts(t, jmeter)
 }
 
 func TestJMeterFailsARunThatCannotBegin(t *testing.T) {
-	if testing.Short() {
-		t.Skip("`make test-long` installs and runs JMeter")
-	}
+	long.Only(t)
 	needs(t, "bash", "jmeter")
 	f := func(kind string, wantRefused bool) {
 		t.Helper()

@@ -5,11 +5,13 @@ package browser
 import (
 	"testing"
 
+	"netbank/tests/long"
 	"netbank/tests/programs"
 )
 
 // A customer goes from the shop to the bank and back, and the money moves in a host that shares no code with netbank.
 func TestPayingThroughAnIndependentHost(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	browser := startBrowser(t)
 	host := programs.StartHost(t, "--wire", "unionpay", "--acquirer", "01020000")

@@ -18,6 +18,7 @@ import (
 
 	"netbank/bench/ports"
 	"netbank/internal/lab/harness"
+	"netbank/tests/long"
 	"netbank/tests/programs"
 )
 
@@ -34,6 +35,7 @@ type keycloak struct {
 
 // TestKeycloak sets Keycloak and the bank up with the manual's commands and settings. It runs alone, because Keycloak would starve other tests.
 func TestKeycloak(t *testing.T) {
+	long.Only(t)
 	k := startKeycloak(t)
 	bank := initBank(t)
 	addresses := strings.NewReplacer("https://pay.bank.example", bank.Customer.URL, "https://login.bank.example", k.url)

@@ -16,6 +16,8 @@ import (
 
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
+
+	"netbank/tests/long"
 )
 
 // TestTheLineInABrowser waits in the line of a bank whose core takes one call at a time, and a second for it.
@@ -239,6 +241,7 @@ func lookAtTheLine(t *testing.T, browser context.Context, lab *bankLab, language
 }
 
 func TestTheLineInABrowser_AtItsLongestWait(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	browser := startBrowser(t)
 	lab := startLab(t)

@@ -20,6 +20,8 @@ import (
 
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
+
+	"netbank/tests/long"
 )
 
 // outage is how long the network is lost, at least.
@@ -127,6 +129,7 @@ func (v *visitor) joins(way *route) {
 }
 
 func TestLostNetwork_InLineTheTurnComesUntouched(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	browser := startBrowser(t)
 	lab := startLab(t, "--core-seats", "1", "--core-fixed", "--core-model", "fixed:1s")

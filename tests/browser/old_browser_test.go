@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"netbank/tests/long"
 )
 
 // asChromium69 takes from the page's style what Chromium 69 lacks, and applies the rules that are meant for it.
@@ -38,6 +40,7 @@ const touching = `[...document.querySelectorAll('body *')].filter(e => getComput
 }).join()`
 
 func TestOldBrowser_NothingRunsTogetherOrOverflows(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	browser := startBrowser(t)
 	lab := startLab(t)

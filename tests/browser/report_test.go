@@ -16,6 +16,7 @@ import (
 	"netbank/bench/audit"
 	"netbank/bench/machine"
 	"netbank/bench/report"
+	"netbank/tests/long"
 )
 
 // collapsed is the result of a run with every part that a report can have.
@@ -73,6 +74,7 @@ func collapsed() *report.Result {
 
 // The benchmark's report is read by strangers, on whatever they have at hand.
 func TestTheBenchmarkReportInABrowser(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	browser := startBrowser(t)
 	source := axe(t)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"netbank/tests/long"
 	"netbank/tests/programs"
 )
 
@@ -78,11 +79,6 @@ var stories = map[string][]step{
 		section(partners, "1. Get the partner's certificates"), section(partners, "2. Trust its authority"),
 		section(partners, "3. Import the partner"), section(partners, "4. Make the first call"),
 	}),
-	"a new partner on one machine": {
-		checkout, section(readme, "Install"), section(partners, "1. Get the partner's certificates"),
-		section(partners, "2. Trust its authority", "sh bank/deploy.sh", "sleep 10", deployed, ""),
-		section(partners, "3. Import the partner"), section(partners, "4. Make the first call", "pay.bank.example", "localhost"),
-	},
 	"a line": {
 		checkout, section(waiting, "Make a line to practise on"),
 		happens(`until netbank status | grep -q 'active: 4[5-9][0-9] waiting'; do sleep 0.5; done`), // the crowd has come
@@ -102,9 +98,6 @@ var stories = map[string][]step{
 		section(customers, "What happened to a payment?", "wang", "$(jq -r .username bank/test/customer.ndjson)"),
 		section(customers, "The customer has forgotten the password"), section(customers, "Lock a customer out"), section(customers, "Recover from a theft"),
 	},
-	"the whole cluster stops": slices.Concat(installed, []step{
-		section(installing, "7. Add standby workers"), section(installing, "Stop the cluster"), section(installing, "Start the cluster"),
-	}),
 	"one machine loses its journals": {
 		checkout, section(readme, "Install"), happens(archived), section(backup, "Practise on one machine"),
 	},
@@ -139,6 +132,18 @@ var stories = map[string][]step{
 		happens(`ssh 10.0.0.22 "! grep -rF -e 'PRIVATE KEY' -e '$(tail -1 bank/ca/kek)' -e $(cat bank/operator/operator.token) /etc/netbank /var/lib/netbank"`),
 		happens(`until [ "$(netbank cluster status | grep -cE '^[0-9]+ +worker')" = 1 ]; do sleep 0.2; done; netbank-lab pay bank`),
 	}),
+}
+
+// furtherStories vary those above. CI has no time for them.
+var furtherStories = map[string][]step{
+	"a new partner on one machine": {
+		checkout, section(readme, "Install"), section(partners, "1. Get the partner's certificates"),
+		section(partners, "2. Trust its authority", "sh bank/deploy.sh", "sleep 10", deployed, ""),
+		section(partners, "3. Import the partner"), section(partners, "4. Make the first call", "pay.bank.example", "localhost"),
+	},
+	"the whole cluster stops": slices.Concat(installed, []step{
+		section(installing, "7. Add standby workers"), section(installing, "Stop the cluster"), section(installing, "Start the cluster"),
+	}),
 	"the quorum is lost": slices.Concat(installed, []step{
 		section(installing, "Change a setting later"),
 		happens(`wipe 10.0.0.2 && wipe 10.0.0.3`),
@@ -166,9 +171,16 @@ const deployed = "10.0.0.1: netbank-coordinator.service needs a restart for: par
 // archived waits until the archive has all that has happened.
 const archived = `. bank/operator/env; now=$(date +%FT%T); until [[ $(netbank archive status | grep -oP 'would reach \K.{19}') > $now ]]; do sleep 0.2; done`
 
-func TestManual_CommandsPrintWhatThePagesShow(t *testing.T) {
+func TestManual_CommandsPrintWhatThePagesShow(t *testing.T) { playAll(t, stories) }
+
+func TestManual_CommandsOfFurtherStoriesPrintWhatThePagesShow(t *testing.T) {
+	long.Only(t)
+	playAll(t, furtherStories)
+}
+
+func playAll(t *testing.T, all map[string][]step) {
 	need(t, "haproxy", "promtool", "openssl", "python3")
-	for name, story := range stories {
+	for name, story := range all {
 		t.Run(name, func(t *testing.T) {
 			if name != underLoad {
 				t.Parallel()
@@ -203,9 +215,11 @@ func under(t *testing.T, page, heading string) []example {
 
 func TestManual_EveryExampleIsRun(t *testing.T) {
 	run := map[[2]string]bool{{installing, trial}: true} // by TestFromAClone
-	for _, story := range stories {
-		for _, s := range story {
-			run[[2]string{s.page, s.heading}] = true
+	for _, all := range []map[string][]step{stories, furtherStories} {
+		for _, story := range all {
+			for _, s := range story {
+				run[[2]string{s.page, s.heading}] = true
+			}
 		}
 	}
 	for _, page := range []string{readme, installing, backup, byHand, partners, sandbox, console, waiting, imports, customers} {

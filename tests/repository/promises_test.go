@@ -1,15 +1,18 @@
 package repository
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// The table of invariants in docs/internals/architecture.md names packages; each must hold a test that bears the invariant's name.
-func TestEveryPromiseHasTestsThatBearItsName(t *testing.T) {
+// invariants returns the table of invariants in docs/internals/architecture.md: for each name, the packages that hold its tests.
+func invariants(t *testing.T) map[string][]string {
+	t.Helper()
 	text := readPage(t, "docs/internals/architecture.md")
 	_, table, ok := strings.Cut(text, "## Invariants")
 	if !ok {
@@ -17,22 +20,30 @@ func TestEveryPromiseHasTestsThatBearItsName(t *testing.T) {
 	}
 	table, _, _ = strings.Cut(table, "\n## ")
 	folders := regexp.MustCompile("`([^`]+)`")
-	rows := 0
+	all := map[string][]string{}
 	for line := range strings.Lines(table) {
 		cells := strings.Split(line, "|")
 		if len(cells) < 5 || strings.Contains(cells[1], "---") || strings.TrimSpace(cells[1]) == "name" {
 			continue
 		}
-		rows++
 		name := strings.TrimSpace(cells[1])
 		for _, m := range folders.FindAllStringSubmatch(cells[3], -1) {
-			if !bears(t, m[1], "func Test"+name) {
-				t.Errorf("docs/internals/architecture.md says that %s is held by tests in %s; no test of `make test` there bears the name", name, m[1])
-			}
+			all[name] = append(all[name], m[1])
 		}
 	}
-	if rows != 14 {
-		t.Errorf("the table has %d invariants, there are 14", rows)
+	if len(all) != 14 {
+		t.Errorf("the table has %d invariants, there are 14", len(all))
+	}
+	return all
+}
+
+func TestEveryPromiseHasTestsThatBearItsName(t *testing.T) {
+	for name, folders := range invariants(t) {
+		for _, folder := range folders {
+			if !bears(t, folder, "func Test"+name) {
+				t.Errorf("docs/internals/architecture.md says that %s is held by tests in %s; no test of `make test` there bears the name", name, folder)
+			}
+		}
 	}
 }
 
@@ -55,6 +66,29 @@ func TestEveryRuleHasTestsThatBearItsNumber(t *testing.T) {
 	}
 }
 
+func TestCIRunsEveryTestOfARuleOrAnInvariant(t *testing.T) {
+	names := slices.Collect(maps.Keys(invariants(t)))
+	promise := regexp.MustCompile(`Rule\d+_|Invariants|BreakNoRule|` + strings.Join(names, "|"))
+	outsideCI := regexp.MustCompile(`^//go:build .*\b(systemd|kubernetes)\n`)
+	testFunction := regexp.MustCompile(`(?ms)^func (Test\w+)\(t \*testing\.T\) {([^\n]*}$|$.*?^})`)
+	seen := 0
+	for path, text := range testFiles(t) {
+		for _, m := range testFunction.FindAllStringSubmatch(text, -1) {
+			name, body := m[1], m[2]
+			if !promise.MatchString(name) {
+				continue
+			}
+			seen++
+			if outsideCI.MatchString(text) || strings.Contains(body, longOnly) || strings.Contains(body, "testing.Short(") {
+				t.Errorf("%s: %s is a test of a rule or an invariant, and CI leaves it out; make it cheaper, or move it to the tier slow", path, name)
+			}
+		}
+	}
+	if seen < len(names) {
+		t.Errorf("only %d tests bear the name of a rule or an invariant", seen)
+	}
+}
+
 var otherTier = regexp.MustCompile(`^//go:build (.* )?\w+\n`)
 
 // bears reports whether a test file of `make test` below a folder holds a text. A folder is named by its path, or by its last part.
@@ -66,10 +100,14 @@ func bears(t *testing.T, folder, text string) bool {
 	if full, ok := places[folder]; ok {
 		folder = full
 	}
+	lab := makeVariable(t, "LAB")
 	found := false
 	err := filepath.WalkDir(filepath.Join(root, folder), func(path string, d os.DirEntry, err error) error {
 		if err != nil || found || d.IsDir() || !strings.HasSuffix(path, "_test.go") {
 			return err
+		}
+		if matchesAny(lab, packageOf(path)) {
+			return nil
 		}
 		body, err := os.ReadFile(path)
 		found = strings.Contains(string(body), text) && !otherTier.Match(body)

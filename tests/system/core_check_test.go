@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"netbank/tests/long"
 	"netbank/tests/programs"
 )
 
@@ -216,6 +217,7 @@ func TestCoreCheck_Refunds(t *testing.T) {
 }
 
 func TestCoreCheck_PassesWithTheSettingsThatItPrints(t *testing.T) {
+	long.Only(t)
 	c := newCheckCases(t)
 	defer c.running.Wait()
 	f := func(wire, hostFlags string, words ...string) {
@@ -246,6 +248,7 @@ func TestCoreCheck_PassesWithTheSettingsThatItPrints(t *testing.T) {
 }
 
 func TestCoreCheck_GuessesTheFraming(t *testing.T) {
+	long.Only(t)
 	c := newCheckCases(t)
 	defer c.running.Wait()
 	f := func(wire, hostFlags string) {

@@ -17,10 +17,12 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/monitor"
 	"netbank/frontend/ops"
+	"netbank/tests/long"
 	"netbank/tests/programs"
 )
 
 func TestDrive_KeepsCustomersUntilInterrupted_CountsPayments_AndLeavesLittleTrace(t *testing.T) {
+	long.Only(t)
 	r := newDemo(t, 2, "Start here, at the shop", "--alone")
 	out := filepath.Join(t.TempDir(), "load")
 	resultFile := filepath.Join(out, "result.json")

@@ -5,10 +5,13 @@ package system
 import (
 	"fmt"
 	"testing"
+
+	"netbank/tests/long"
 )
 
 // Each host differs from docs/core-wire.md in one way, and a few lines of a dialect file connect it.
 func TestHost_DialectConnects(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	cases := hostCases{t: t}
 	defer cases.wait()

@@ -8,11 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"netbank/tests/long"
 	"netbank/tests/programs"
 )
 
 // One bank meets the oddities of a host in turn. Package cluster tests what takes minutes.
 func TestHost_Oddities(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	cases := hostCases{t: t}
 	defer cases.wait()

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"netbank/tests/long"
 	"netbank/tests/programs"
 )
 
@@ -69,6 +70,7 @@ func TestPostgres_LoadWithLostAnswersAndCrashes(t *testing.T) {
 
 // What `make run CORE=postgres NODES=3` starts. It refunds, too.
 func TestPostgres_TheDemoClusterPaysOverMutualTLS(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	r := newDemo(t, 60, "its ledger in PostgreSQL", "--core=postgres", "--core-model=ps", "--nodes=3")
 	t.Cleanup(func() { r.Node.Stop(t) })

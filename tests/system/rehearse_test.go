@@ -16,12 +16,14 @@ import (
 	"netbank/internal/lab/harness"
 	"netbank/internal/lab/rehearsal"
 	"netbank/internal/setup"
+	"netbank/tests/long"
 	"netbank/tests/programs"
 )
 
 // Whether the rate is reached depends on the machine, and is not checked. But payments must settle within a step of
 // seconds, at an installed bank, whose hashes yield to all other tests. So this one runs alone.
 func TestRehearse_TouchesOnlyItsOwnCustomersAndLeavesNone(t *testing.T) {
+	long.Only(t)
 	dir, env := t.TempDir(), os.Environ()
 	run := func(program, args, want string) {
 		t.Helper()

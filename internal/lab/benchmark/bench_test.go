@@ -23,6 +23,7 @@ import (
 
 	"netbank/bench/people"
 	"netbank/bench/report"
+	"netbank/tests/long"
 	"netbank/tests/programs"
 )
 
@@ -52,13 +53,6 @@ func front(args []string) int {
 		bank.ServeHTTP(w, r)
 	})))
 	return 1
-}
-
-func onlyInLongRuns(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("`make test-long` runs this benchmark")
-	}
 }
 
 // measured runs a scenario as short as it goes, and gives its result when it counts.
@@ -128,7 +122,7 @@ func TestFairLineMeasuresEachSaleAtItsOwnBank(t *testing.T) {
 
 // Seven banks run at once and are audited. Whether a target is met is not looked at.
 func TestBookLaterAcceptsOnlyThePaymentsWithBookBy(t *testing.T) {
-	onlyInLongRuns(t)
+	long.Only(t)
 	r := measured(t, "book-later", "--short")
 	if len(r.Headlines) != 13 || len(r.Audits) != 7 {
 		t.Errorf("headlines %+v, audits %+v", r.Headlines, r.Audits)
@@ -148,7 +142,7 @@ func TestBookLaterAcceptsOnlyThePaymentsWithBookBy(t *testing.T) {
 }
 
 func TestBookLaterSendsTheSameSaleToABankBehindHAProxy(t *testing.T) {
-	onlyInLongRuns(t)
+	long.Only(t)
 	r := measured(t, "book-later", "--short", "--peers", "haproxy")
 	if len(r.Headlines) != 14 || len(r.Audits) != 8 {
 		t.Fatalf("headlines %+v, audits %+v", r.Headlines, r.Audits)
@@ -197,7 +191,7 @@ func TestThroughputExpressMeasuresDebitsBesideAHelloWorld(t *testing.T) {
 }
 
 func TestWholeDayMakesExactlyItsDebitsAndAuditsThem(t *testing.T) {
-	onlyInLongRuns(t)
+	long.Only(t)
 	r := measured(t, "whole-day", "--debits", "1003", "--seconds", "0.5", "--customers", "100", "--connections", "6")
 	if a := r.Audit; a == nil || a.ByMandate != 1003 || a.Debited != 1003 || a.FindingsCount != 0 {
 		t.Errorf("the audit says %+v", a)
@@ -266,7 +260,7 @@ func TestSingleMeasuresARealBank(t *testing.T) {
 
 // Two processes share the load. What is looked at is what was counted, never how fast it was.
 func TestOneTouchMeasuresARealBank(t *testing.T) {
-	onlyInLongRuns(t)
+	long.Only(t)
 	r := measured(t, "one-touch", "--seconds", "1", "--customers", "400", "--generators", "2", "--connections", "16")
 	for _, name := range []string{"password", "passkey"} {
 		if p := r.Phase(name); p == nil || p.Completed == 0 || p.Failed > 0 {
@@ -308,6 +302,7 @@ func TestOverloadMeasuresTwoBanks(t *testing.T) {
 
 // A rush with everything beside it. Its figures must agree with the audit, and its command must repeat it.
 func TestOverloadCountsWhatTheJournalSettled(t *testing.T) {
+	long.Only(t)
 	r := measured(t, "overload", "--core", "flat", "--cold", "--slowdown", "--debit-load", "0.3", "--state-capacity",
 		"--seconds", "3", "--multiples", "2", "--pace", "0.01")
 	rush, audit := r.Phase("overload-on-2x").Rush, r.Audits[0].Report
@@ -328,6 +323,7 @@ func TestOverloadCountsWhatTheJournalSettled(t *testing.T) {
 
 // Each kind of bottleneck gets as far as its own step. How much of it the bank uses is not looked at.
 func TestOverloadMeasuresBottlenecks(t *testing.T) {
+	long.Only(t)
 	f := func(name, multiple, step string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -351,6 +347,7 @@ func TestOverloadMeasuresBottlenecks(t *testing.T) {
 
 // Customers pay through the provider at both banks. How much of it they use is not looked at.
 func TestProviderMeasuresABankWithAStatedRateAndOneWithout(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	r := measured(t, "provider", "--seconds", "2", "--pace", "0.001", "--customers", "300")
 	for _, name := range []string{"rate stated", "rate not stated"} {
@@ -363,6 +360,7 @@ func TestProviderMeasuresABankWithAStatedRateAndOneWithout(t *testing.T) {
 // What stands before a bank is an arm of its own: here a proxy that refuses every second confirmation. What the bank
 // did is audited all the same.
 func TestOverloadMeasuresWhatStandsBeforeTheBank(t *testing.T) {
+	long.Only(t)
 	t.Setenv(frontVariable, "1")
 	r := measured(t, "overload", "--admission", "neither", "--front", "half="+os.Args[0], "--seconds", "1", "--multiples", "0.5", "--customers", "4000", "--pace", "0.01")
 	p := r.Phase("overload-half-0.5x")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"netbank/bench/machine"
+	"netbank/tests/long"
 )
 
 func needsCgroups(t *testing.T) {
@@ -74,9 +75,12 @@ func measureExpansion(t *testing.T, args ...string) {
 }
 
 // The names are short, because the path of HAProxy's socket has them.
-func TestExpansion(t *testing.T) { measureExpansion(t) }
+func TestExpansion(t *testing.T) {
+	long.Only(t)
+	measureExpansion(t)
+}
 
 func TestExpansionNginx(t *testing.T) {
-	onlyInLongRuns(t)
+	long.Only(t)
 	measureExpansion(t, "--nginx", filepath.Join("..", "..", "..", "deploy", "nginx", "customers.conf"))
 }
