@@ -21,9 +21,9 @@ jobs:
       matrix:
         include:
           - {tier: test, targets: test}
+          - {tier: lab, targets: test-lab}
           - {tier: slow, targets: slow purego}
-          - {tier: race, targets: needs race}
-          # Upgrades start from the newest release, and from the others in `make test-long`. compat checks all releases.
+          - {tier: race, targets: needs race external}
           - {tier: system, targets: needs programs system-1 system-2 strict}
           - {tier: browser, targets: needs programs browser}
           - {tier: compat, targets: build compat}
