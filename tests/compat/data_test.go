@@ -206,11 +206,13 @@ func openingTime(t *testing.T, dir string) time.Time {
 }
 
 // openData starts a node on the data in dir. Its clock starts at the recorded time, so that nothing has expired. With
-// the longest core timeout, an authorised payment stays authorised while it is compared.
+// the longest core timeout, an authorised payment stays authorised while it is compared. The policy shows the setting
+// core-seats, so that is as it was at the recordings.
 func openData(t *testing.T, dir, core string, args ...string) *node {
 	t.Helper()
 	offset := writeOffset(t, time.Until(openingTime(t, dir)))
-	args = append(args, "--data-dir", filepath.Join(dir, dataDir), "--clock-file", offset, "--core-addr", core, "--core-limit", "1m", "--core-refunds")
+	args = append(args, "--data-dir", filepath.Join(dir, dataDir), "--clock-file", offset, "--core-addr", core, "--core-timeout", "1m",
+		"--core-refunds", "--core-seats", "64")
 	return startNode(t, dir, args...)
 }
 
