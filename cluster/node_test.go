@@ -232,8 +232,8 @@ func TestEverythingIsBounded_AnEntryHoldsAtMost64KiB(t *testing.T) {
 			})
 		}
 		time.Sleep(time.Second)
-		if entries, _ := r.log.proposed(); len(entries) > 2 {
-			t.Errorf("%d entries are in flight", len(entries))
+		if entries, commits := r.log.proposed(); len(entries)-commits != 2 {
+			t.Errorf("%d entries are in flight, want 2", len(entries)-commits)
 		}
 		r.log.release()
 		wg.Wait()
