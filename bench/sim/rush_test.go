@@ -5,9 +5,12 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"netbank/tests/long"
 )
 
 func TestRushes_TheBottleneckIsUsedAndNobodyActsAgain(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	for _, s := range Rushes() {
 		t.Run(s.Name, func(t *testing.T) {
