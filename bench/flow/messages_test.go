@@ -72,8 +72,8 @@ func TestConsentEntersTheCodeOfAMessage(t *testing.T) {
 	}
 	nothing := func(*Customer, string) {}
 	f(&textingBank{offers: true, heeds: true}, nothing, "confirm code")
-	f(&textingBank{}, nothing, "confirm message code")             // 0.4.0
-	f(&textingBank{offers: true}, nothing, "confirm message code") // a rolling upgrade
+	f(&textingBank{}, nothing, "confirm message code")
+	f(&textingBank{offers: true}, nothing, "confirm message code")
 
 	// The code was asked for in another way, and comes again with the same text.
 	f(&textingBank{posts: []string{"confirm"}, texts: []string{"314159 is your code"}}, nothing, "confirm message code")

@@ -28,9 +28,8 @@ func (c *customer) requestCode(s step, action string, fields ...string) (sheet, 
 		c.inbox, _ = c.phones.watch(c.who.phone) // ends with the message, or with the customer's next watch
 	}
 	next, bad := c.navigate(s, action, fields...)
-	asksFirst := s == toChoose && next.kind == sendsCode && next.why == "" // a node of 0.4.0 or older
 	sent := next.kind == oneTime && next.why != "message-down" && next.why != "message-unsent"
-	if bad != nil || next.step != "code" || asksFirst || sent {
+	if bad != nil || next.step != "code" || sent {
 		return next, bad
 	}
 	return sheet{}, c.leaveWithoutCode()

@@ -11,8 +11,6 @@ import (
 // texting makes the scripted bank ask for a code by message.
 type texting struct {
 	phones   Phones
-	offers   bool // the button under the accounts has the name send
-	heeds    bool // and sends the code
 	messages int
 }
 
@@ -20,13 +18,10 @@ type texting struct {
 func (b *bank) byMessage(name string, o *scripted, form url.Values, hidden string) string {
 	const code = "314159"
 	x := b.texting
-	pressed := x.heeds && form.Has("send")
+	pressed := form.Has("send")
 	switch {
 	case name == "GET confirm" && x.messages == 0:
-		fields := hidden + `<input type="radio" name="account" value="0-aa">`
-		if x.offers {
-			fields += `<button name="send" value="1">Send</button>`
-		}
+		fields := hidden + `<input type="radio" name="account" value="0-aa"><button name="send" value="1">Send</button>`
 		return b.page(200, "", b.form(o, "confirm", fields))
 	case name == "GET code" && x.messages == 0:
 		return b.page(200, "", b.form(o, "message", hidden))
@@ -43,10 +38,10 @@ func (b *bank) byMessage(name string, o *scripted, form url.Values, hidden strin
 }
 
 func TestCustomersPayWithOneMessage(t *testing.T) {
-	f := func(offers, heeds, busy bool, sendPages int) {
+	f := func(busy bool) {
 		t.Helper()
 		b := newBank(t)
-		b.texting = &texting{phones: Phones{waiting: map[string]chan string{}}, offers: offers, heeds: heeds}
+		b.texting = &texting{phones: Phones{waiting: map[string]chan string{}}}
 		b.script = func(name string, o *scripted, times int) *event {
 			if busy && name == "GET code" && times == 1 {
 				return &event{answer: b.busy(o, "confirm")}
@@ -55,13 +50,11 @@ func TestCustomersPayWithOneMessage(t *testing.T) {
 		}
 		o := one(t, b, Job{Kind: Flow, Habits: Habits{Tries: 3, RetryAfter: time.Second}}, load.Completed, "", "RCVD", "ACSC")
 		for id := range told(o) {
-			if got := b.times["POST message"+id]; got != sendPages || b.texting.messages != 1 {
+			if got := b.times["POST message"+id]; got != 0 || b.texting.messages != 1 {
 				t.Errorf("%d messages, %d of them from a page of their own", b.texting.messages, got)
 			}
 		}
 	}
-	f(true, true, false, 0)
-	f(true, true, true, 0)    // back to the field after a refusal
-	f(false, false, false, 1) // 0.4.0
-	f(true, false, false, 1)  // a rolling upgrade
+	f(false)
+	f(true) // back to the field after a refusal
 }

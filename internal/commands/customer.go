@@ -78,7 +78,7 @@ func (c *customerShow) Run(t *terminal) error {
 	var v ops.CustomerState
 	return c.read(t, c.JSON, c.path(""), &v, func() {
 		t.say("%-9s %d", "customer", v.Customer)
-		if where, known := signInText[v.SignIn]; known { // earlier nodes do not say
+		if where, known := signInText[v.SignIn]; known {
 			t.say("%-9s %s", "signs in", where)
 		}
 		for _, b := range v.EachBlock() {

@@ -3,7 +3,6 @@
 package browser
 
 import (
-	"bytes"
 	"io"
 	"maps"
 	"net/http"
@@ -11,7 +10,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -51,17 +49,6 @@ func loseTurn(w http.ResponseWriter, r *http.Request, bank http.Handler) {
 	}
 	bank.ServeHTTP(httptest.NewRecorder(), r)
 	panic(http.ErrAbortHandler)
-}
-
-var sinceVersion04 = regexp.MustCompile(`<div class="offline".*?</div>|<script.*?</script>|<p class="deadline">.*?</p>`)
-
-// olderNode is loseTurn with the waiting pages of version 0.4.0.
-func olderNode(w http.ResponseWriter, r *http.Request, bank http.Handler) {
-	answer := httptest.NewRecorder()
-	loseTurn(answer, r, bank)
-	answer.Body = bytes.NewBuffer(sinceVersion04.ReplaceAll(answer.Body.Bytes(), nil))
-	answer.Header().Del("Content-Length")
-	pass(w, answer)
 }
 
 func pass(w http.ResponseWriter, answer *httptest.ResponseRecorder) {
@@ -170,7 +157,6 @@ func TestLostNetwork_InLineTheTurnComesUntouched(t *testing.T) {
 	part("Hangs", "zh-CN", hang, survives)
 	part("CaptivePortal", "en", foreignPage(http.StatusOK), survives)
 	part("TurnIsLostOnItsWay", "en", loseTurn, survives)
-	part("OlderNode", "en", olderNode, survives)
 	part("Balancer", "en", foreignPage(http.StatusGatewayTimeout), func(v *visitor, way *route) {
 		began := time.Now()
 		survives(v, way)

@@ -25,6 +25,7 @@ import (
 	"netbank/bench/ports"
 	"netbank/frontend/edge"
 	"netbank/internal/banktest"
+	"netbank/tests/programs"
 )
 
 const (
@@ -257,15 +258,12 @@ func TestDeployedHAProxy_PollsDoNotHideAProxyThatIsNotTrusted(t *testing.T) {
 	f(listedProxy, false)
 }
 
-func TestDeployedHAProxy_TellsCustomersAddresses_AsReleasedFilesDo(t *testing.T) {
+func TestDeployedHAProxy_TellsCustomersAddresses_AsThePreviousReleasesFileDoes(t *testing.T) {
 	t.Parallel()
-	configs := map[string]string{"deployed": deployedHAProxy(t)}
-	for _, release := range []string{"0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"} { // the source of 0.1.0 lacks the file
-		text, err := exec.Command("tar", "-xzOf", filepath.Join("..", "compat", "testdata", release, "source.tar.gz"), "deploy/haproxy/haproxy.cfg").Output()
-		must(t, err)
-		configs[release] = string(text)
-	}
-	for name, config := range configs {
+	source := filepath.Join("..", "compat", "testdata", programs.PreviousRelease, "source.tar.gz")
+	previous, err := exec.Command("tar", "-xzOf", source, "deploy/haproxy/haproxy.cfg").Output()
+	must(t, err)
+	for name, config := range map[string]string{"deployed": deployedHAProxy(t), "previous": string(previous)} {
 		t.Run(name, func(t *testing.T) {
 			e := newEchoNodes(t, config)
 			f := func(from, headers, want string) {
