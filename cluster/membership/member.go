@@ -76,6 +76,8 @@ type Member struct {
 	sealedBy atomic.Value                  // ID of the key-encryption key of the stored identity; nil: not known
 	stopping atomic.Bool
 
+	raftPeers sync.Map // the coordinators that have told admitToRaft a version that it admits, as journal.NodeID
+
 	writing  sync.Mutex // guards id
 	id       *identity
 	liveness liveness

@@ -59,8 +59,27 @@ func (l *pipeListener) Close() error {
 	return nil
 }
 
-// standIn listens as a founder whose release knows a version of the journal.
-func standIn(t *testing.T, c Config, version uint32) {
+// answer is what a stand-in for a coordinator does when it is asked for its version.
+type answer func(*stream.Link)
+
+func knows(version uint32) answer {
+	return func(l *stream.Link) {
+		l.Welcome(stream.Welcomed{Journal: version})
+		l.Drain()
+	}
+}
+
+var (
+	tooOld   = knows(journal.VersionPreviousRelease - 1)
+	previous = knows(journal.VersionPreviousRelease)
+)
+
+func stillOpening(l *stream.Link) { l.Close(nil) }
+
+func full(l *stream.Link) { l.Turn(0, 0, "too many workers read here") }
+
+// standIn listens as a founder.
+func standIn(t *testing.T, c Config, answer answer) {
 	t.Helper()
 	mb := &Member{config: &c, key: c.Key, logger: c.Logger}
 	if err := mb.bootstrap(c.Founders); err != nil {
@@ -70,8 +89,7 @@ func standIn(t *testing.T, c Config, version uint32) {
 		Network: c.Network, Identity: mb.id.credentials, Admitted: mb.id.List.admitted, AddressOf: mb.id.List.addressOf, Logger: c.Logger,
 		Stream: func(who peer.Peer, conn net.Conn) {
 			if link, _, err := stream.Receive(conn, c.Cluster, who.Node, new(stream.Traffic)); err == nil {
-				link.Welcome(stream.Welcomed{Journal: version})
-				link.Drain()
+				answer(link)
 				link.Wait()
 			}
 		},
@@ -82,7 +100,8 @@ func standIn(t *testing.T, c Config, version uint32) {
 	t.Cleanup(func() { port.Close() })
 }
 
-func TestANodeDoesNotStartAmongCoordinatorsThatAreAllTooOld(t *testing.T) {
+// openAmong opens the first of three founders, while stand-ins for the next ones run, and gives the result to check.
+func openAmong(t *testing.T, others []answer, check func(*testing.T, *Member, error)) {
 	path := filepath.Join(t.TempDir(), "kek")
 	if err := kek.Generate(path); err != nil {
 		t.Fatal(err)
@@ -92,40 +111,59 @@ func TestANodeDoesNotStartAmongCoordinatorsThatAreAllTooOld(t *testing.T) {
 		t.Fatal(err)
 	}
 	today := time.Now()
-	const tooOld, previous = journal.VersionPreviousRelease - 1, journal.VersionPreviousRelease
-	for name, c := range map[string]struct {
-		running []uint32 // the versions of the other coordinators that are up
-		refused bool
-	}{
-		"a rolling upgrade from an older release":     {[]uint32{tooOld, tooOld}, true},
-		"the same while a coordinator is down":        {[]uint32{tooOld}, true},
-		"a rolling upgrade from the previous release": {[]uint32{previous, previous}, false},
-		"a full stop": {nil, false},
-		"an upgraded cluster with one old coordinator": {[]uint32{tooOld, previous}, false},
-	} {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(today)) // the first authority is not valid in the year 2000
+		network, founders := new(pipes), []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"}
+		config := func(i int) Config {
+			return Config{
+				Cluster: "main", DataDir: t.TempDir(), PeerAddr: founders[i], PeerAdvertise: founders[i], Founders: founders,
+				Key: key, Network: network, Logger: discard(),
+			}
+		}
+		for i, answer := range others {
+			standIn(t, config(i+1), answer)
+		}
+		mb, err := Open(t.Context(), config(0))
+		if err == nil {
+			defer mb.Close()
+		}
+		check(t, mb, err)
+	})
+}
+
+func TestANodeDoesNotStartAmongAMajorityThatIsTooOld(t *testing.T) {
+	f := func(name string, wantRefused bool, others ...answer) {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				time.Sleep(time.Until(today)) // the first authority is not valid in the year 2000
-				network := new(pipes)
-				founders := []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"}
-				config := func(i int) Config {
-					return Config{
-						Cluster: "main", DataDir: t.TempDir(), PeerAddr: founders[i], PeerAdvertise: founders[i], Founders: founders,
-						Key: key, Network: network, Logger: discard(),
-					}
-				}
-				for i, version := range c.running {
-					standIn(t, config(i+1), version)
-				}
-				mb, err := Open(t.Context(), config(0))
-				if err == nil {
-					mb.Close()
-				}
-				refused := errors.Is(err, ErrConfig) && strings.Contains(err.Error(), "node 2 at 127.0.0.1:2 runs a release that is too old")
-				if refused != c.refused || !refused && err != nil {
+			openAmong(t, others, func(t *testing.T, _ *Member, err error) {
+				refused := errors.Is(err, ErrConfig) && strings.Contains(err.Error(), "too old for a rolling upgrade: node 2 at 127.0.0.1:2")
+				if refused != wantRefused || !refused && err != nil {
 					t.Errorf("Open: %v", err)
 				}
 			})
 		})
 	}
+	f("a rolling upgrade from an older release", true, tooOld, tooOld)
+	f("a rolling upgrade from the previous release", false, previous, previous)
+	f("a full stop", false)
+	f("a full stop that has left one out", false, tooOld)
+	f("an upgraded cluster with one old coordinator", false, tooOld, previous)
+}
+
+func TestRaftWaitsUntilACoordinatorHasToldAVersionThatIsNotTooOld(t *testing.T) {
+	f := func(name string, other answer, wantAdmitted bool) {
+		t.Run(name, func(t *testing.T) {
+			openAmong(t, []answer{other}, func(t *testing.T, mb *Member, err error) {
+				if err != nil {
+					t.Fatal(err)
+				}
+				if err := mb.admitToRaft(t.Context(), 2); (err == nil) != wantAdmitted {
+					t.Errorf("admitToRaft = %v", err)
+				}
+			})
+		})
+	}
+	f("the previous release", previous, true)
+	f("an older release", tooOld, false)
+	f("a node that has not opened its journal", stillOpening, false)
+	f("a node without room for the question", full, true)
 }
