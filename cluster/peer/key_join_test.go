@@ -57,11 +57,10 @@ func TestKeyJoin_RefusalsSayWhyAndAreCounted(t *testing.T) {
 	f(foreign, "--cluster")
 	f(keyJoiner(2, on.Addr().String()), "--kek-file")
 	f(keyJoiner(1, off.Addr().String()), "without --join-by-key")
-	f(keyJoiner(1, old), "upgrade the coordinators")
+	f(keyJoiner(1, old), "correct --join")
 	if key, disabled := testutil.ToFloat64(on.metrics.refusedJoins[errWrongKey]), testutil.ToFloat64(off.metrics.refusedJoins[errKeyJoinOff]); key != 2 || disabled != 1 {
 		t.Errorf("counted %v wrong keys and %v joins without the setting, want 2 and 1", key, disabled)
 	}
-	// As in a rolling upgrade.
 	if id, _, err := keyJoiner(1, old, off.Addr().String(), on.Addr().String()).Join(t.Context()); err != nil || id.Subject().Role != Worker {
 		t.Errorf("one coordinator that admits it did not make a worker: %v", err)
 	}

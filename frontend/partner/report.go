@@ -43,7 +43,6 @@ func (a *API) report(ctx *fasthttp.RequestCtx, p *partner) {
 	case errors.Is(err, report.ErrPeriod):
 		a.problemDetail(ctx, problemPeriod, err.Error())
 		return
-		return
 	case err != nil:
 		a.refuseBusy(ctx, problemNoStatistics, capacityWait)
 		return

@@ -154,7 +154,7 @@ func TestEveryCommandThatIsAdvisedIsOne(t *testing.T) {
 			continue
 		}
 		known[a.command] = true
-		args := words(filled.Replace(a.command))[1:]
+		args := words(filled.Replace(a.command + " "))[1:]
 		if args[0] == "help" || strings.Contains(a.command, " --help") || slices.Contains(args, "…") {
 			continue
 		}

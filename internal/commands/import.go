@@ -44,7 +44,7 @@ func (*importCommand) Help() string {
   netbank customers import --template > customers.csv
   netbank customers import customers.xlsx --dry-run
   netbank customers import customers.csv --strict --phone-region CN
-  netbank customers import from-excel.csv --encoding gbk --dry-run
+  netbank customers import customers.csv --encoding gbk --dry-run
   netbank partners import partners.ndjson --reason "new contract"
 
 The whole file is read, and searched for duplicates, before anything is changed. Bad records are rejected and named; all others are imported.
