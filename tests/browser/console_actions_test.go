@@ -24,6 +24,7 @@ import (
 	"netbank/bench/ports"
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
 	"netbank/frontend/ops"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
@@ -274,6 +275,21 @@ type proposals struct {
 
 func (p *proposals) Current() error { return nil }
 
+func (p *proposals) CatchUp(time.Duration) bool { return true }
+
+func (p *proposals) Operators() *journal.Operators { return new(journal.Operators) }
+
+func (p *proposals) SignedOut(journal.ConsoleSession) bool { return false }
+
+func (p *proposals) Requests() []journal.Request {
+	workers := &command.Command_ApproveWish{ApproveWish: &command.ApproveWish{Lever: command.Lever_LEVER_WORKERS, Number: 4}}
+	resolution := &command.Command_ApproveResolution{ApproveResolution: &command.ApproveResolution{PaymentId: p.payment.ID[:]}}
+	return []journal.Request{
+		{Number: 1, Verb: journal.LeverWorkers.String(), Detail: "12", Operator: `certificate "ann"`, Command: &journal.Command{Body: workers}},
+		{Number: 2, Verb: journal.VerbResolve, Operator: `certificate "ann"`, Command: &journal.Command{Body: resolution}},
+	}
+}
+
 func (p *proposals) Payment(journal.PaymentID) (journal.Payment, bool, error) {
 	return p.payment, true, nil
 }
@@ -287,7 +303,7 @@ func (p *proposals) Contradictions() ([]journal.Contradiction, uint64, error) {
 }
 
 func (p *proposals) Submit(c *journal.Command, _ time.Time) (journal.Result, error) {
-	if c.GetApproveResolution() != nil || c.GetApproveWish().GetNumber() == 4 {
+	if c.GetDecideRequest().GetApprove() {
 		p.approved.Add(1)
 	}
 	return journal.Result{Verdict: journal.Done}, nil
@@ -309,7 +325,7 @@ func (c *consoleLab) approve(t *testing.T) {
 	bank.payment = journal.Payment{ID: journal.PaymentID{2}, Partner: 3, State: journal.StateReversing, Amount: journal.Money{Minor: 1_280_00, Currency: "CNY"}, Granted: bank.Now()}
 	bank.payment.Wire.RRN = "A00000000017"
 	h, err := ops.New(ops.Config{
-		Bank: bank, Records: bank, Levers: proposedLevers{slow(), bank}, Cluster: coordinators(nil), InDoubt: func(int) ([]journal.Payment, error) { return nil, nil },
+		Bank: bank, Records: bank, Operators: bank, Levers: proposedLevers{slow(), bank}, Cluster: coordinators(nil), InDoubt: func(int) ([]journal.Payment, error) { return nil, nil },
 		Gatherer: prometheus.NewRegistry(), Tokens: func() ops.Tokens { return ops.Tokens{Operator: c.token} }, BankName: "Bank of Demonstration", Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

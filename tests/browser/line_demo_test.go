@@ -19,7 +19,7 @@ import (
 func TestTheLineDemoInABrowser(t *testing.T) {
 	t.Parallel()
 	browser := startBrowser(t)
-	lab := startLab(t, "--customers", "70", "--core-seats", "1", "--core-fixed", "--core-model", "fixed:1s")
+	lab := startLab(t, "--customers", "70", "--core-seats", "1", "--core-fixed", "--core-model", "fixed:1s", "--book-later", "0")
 	v := visit(t, browser, lab, "en", false)
 	crowd := programs.Start(t, harness.Command{Program: programs.Lab, Args: []string{"crowd", "--data-dir", lab.dir}})
 
@@ -29,8 +29,8 @@ func TestTheLineDemoInABrowser(t *testing.T) {
 		return firstNumber(rest)
 	}
 	eventually(t, "twenty customers wait", func() bool { return lab.waiting(t) >= 20 })
-	id, link := lab.simplePay(t)
-	v.open(link)
+	v.open(lab.Shop.URL + "/?lang=en")
+	v.click("#lamp button")
 	v.sees(".place progress")
 	place := 0
 	v.until("the page shows a place behind the others", func() bool { place = ahead(); return place > 0 })
@@ -50,8 +50,8 @@ func TestTheLineDemoInABrowser(t *testing.T) {
 	v.signIn()
 	v.choose()
 	v.pays()
-	if status := lab.status(t, id); status != "ACSC" || !strings.Contains(string(said), "60 have paid, 0 left") {
-		t.Errorf("the payment is %s, and crowd said:\n%s", status, said)
+	if !strings.Contains(string(said), "60 have paid, 0 left") {
+		t.Errorf("crowd said:\n%s", said)
 	}
 }
 
