@@ -17,7 +17,7 @@ import (
 // DemoPayee is an account at another bank.
 const DemoPayee = "6228480000000000017"
 
-// Crowd sends customers of the demo shop to a running demo bank. Each pays once, and waits in line if there is one.
+// Crowd sends customers to a running demo bank. Each pays once, and waits in line if there is one.
 type Crowd struct {
 	runningBank
 	People    int     `help:"Number of customers. The first two demo customers, wang and smith, are left for you." default:"60"`
@@ -50,13 +50,19 @@ func (c *Crowd) Run() error {
 	if !(c.PerSecond > 0 && c.PerSecond <= crowdRateMax) {
 		return exit.Usage("--per-second is %v; it must be above 0 and at most %d", c.PerSecond, crowdRateMax)
 	}
-	// As the shop's customers, they wait in the lane of whoever pays at the shop. The shop does not know their orders, and gets no webhooks.
-	d.Partner = asShop(d)
-	shop, err := flow.NewPartner(d, flow.Options{})
-	if err != nil {
-		return err
+	// They wait in the lanes of both partners, so that a line forms before the shop's visitors and before `netbank-lab pay`.
+	// The shop does not know their orders, and gets no webhooks.
+	var shops []*flow.Partner
+	for _, partner := range []demo.Partner{asShop(d), d.Partner} {
+		as := *d
+		as.Partner = partner
+		shop, err := flow.NewPartner(&as, flow.Options{})
+		if err != nil {
+			return err
+		}
+		defer shop.Close()
+		shops = append(shops, shop)
 	}
-	defer shop.Close()
 	site, err := flow.NewSite(d, flow.Options{Conns: c.People})
 	if err != nil {
 		return err
@@ -74,7 +80,7 @@ func (c *Crowd) Run() error {
 		defer next.Stop()
 		for i := range c.People {
 			who := d.Customers[len(d.Customers)-1-i]
-			people.Go(func() { all.pay(shop, site, who) })
+			people.Go(func() { all.pay(shops[i%len(shops)], site, who) })
 			select {
 			case <-next.C:
 			case <-ctx.Done():

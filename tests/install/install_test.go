@@ -168,7 +168,7 @@ func otherMachines(s *shell) {
 		"ssh": `export DESTDIR=$HOME/machines/$1; mkdir -p "$DESTDIR/etc/haproxy"; shift; exec sh -c "$*"`, "sudo": `shift; exec "$@"`,
 		"systemctl": `echo "${DESTDIR##*/}: systemctl $*"; [ "$2 $3" != "is-active netbank-coordinator.service" ]`, "useradd": "", "chown": "", "runuser": "",
 		// The machines' addresses are nobody's, so nothing may ask them.
-		"netbank": `[ "$1" != init ] || PATH=${PATH#*:} exec netbank "$@"; echo "4* worker up standby -"`,
+		"netbank": `case $1 in init | --version) PATH=${PATH#*:} exec netbank "$@" ;; esac; echo "4* worker up standby -"`,
 	} {
 		check(s.T, os.WriteFile(filepath.Join(s.home, "stubs", name), []byte("#!/bin/sh\n"+script+"\n"), 0o700))
 	}
