@@ -94,6 +94,7 @@ func openBank(m banktest.Machine, steps []string) *bank {
 	if withBacklog {
 		b.Flags = append(b.Flags, fmt.Sprint("--book-later=", bookLater))
 		b.SetSeats(1)
+		b.Dev.CoreFixed = true // or the gate takes the bystander's slow payment for the core's usual latency, and a line forms
 	}
 	b.AllowPasskeys()
 	if withProvider {
