@@ -182,7 +182,11 @@ func checkHistories(t *testing.T, percent int, property func(*rapid.T)) {
 	checks := flag.Lookup("rapid.checks").Value
 	usual, _ := strconv.Atoi(checks.String())
 	defer checks.Set(checks.String())
-	if err := checks.Set(strconv.Itoa(max(1, usual*percent/100))); err != nil {
+	least := 1
+	if testing.Short() {
+		least = 15 // of which rapid runs a fifth
+	}
+	if err := checks.Set(strconv.Itoa(max(least, usual*percent/100))); err != nil {
 		t.Fatal(err)
 	}
 	rapid.Check(t, property)
