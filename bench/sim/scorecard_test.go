@@ -109,6 +109,9 @@ func (s scored) play(t *testing.T) string {
 		s.Name, s.seeds, used/n, timeouts/n, actedAgain/n, highest, refusedDebits/n, pagesP95/n)
 }
 
+// scorecardSample says which rows are played under -short: every fourth. A change of the gate moves most rows.
+const scorecardSample = 4
+
 func TestScorecardIsFresh(t *testing.T) {
 	if runtime.GOARCH != "amd64" {
 		t.Skip("the scorecard is that of amd64; other processors round differently, which changes a run as another seed would")
@@ -117,6 +120,9 @@ func TestScorecardIsFresh(t *testing.T) {
 	lines := make([]string, len(rows))
 	t.Run("row", func(t *testing.T) {
 		for i, row := range rows {
+			if testing.Short() && i%scorecardSample != 0 {
+				continue
+			}
 			t.Run(row.Name, func(t *testing.T) {
 				t.Parallel()
 				lines[i] = row.play(t)
@@ -124,7 +130,7 @@ func TestScorecardIsFresh(t *testing.T) {
 		}
 	})
 	current := scorecardHead + strings.Join(lines, "")
-	if *update {
+	if *update && !testing.Short() {
 		if err := os.WriteFile(scorecardFile, []byte(current), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -133,8 +139,8 @@ func TestScorecardIsFresh(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if string(recorded) != current {
-		changed := slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(string(recorded), line) })
+	changed := slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(string(recorded), line) })
+	if len(changed) > 0 || !testing.Short() && string(recorded) != current {
 		t.Errorf("%s is outdated; run `make scorecard`, and read the diff. New rows:\n%s", scorecardFile, strings.Join(changed, ""))
 	}
 }
