@@ -93,7 +93,10 @@ func TestBacklog_ShopsOrderIsConfirmedWhileTheCoreIsAway_AndPaidWhenItIsBack(t *
 	lab := startLab(t)
 	lab.cutCore(t)
 	confirms := func(v *visitor, language string) {
-		v.open(lab.Shop.URL + "/?lang=" + language)
+		v.until("the shop offers net-banking", func() bool { // a new bank accepts nothing until it has checked its archive
+			v.open(lab.Shop.URL + "/?lang=" + language)
+			return v.glance(`document.querySelector('#lamp button:enabled') ? 'offered' : ''`) == "offered"
+		})
 		v.click("#lamp button")
 		v.signIn()
 		v.choose()
