@@ -8,5 +8,6 @@
 //	Processes ──order: jobs, share k of n──> Serve      one line of JSON each way, over the child's standard input and output
 //	          <──ready───────────────────────           connections open, customers signed in
 //	          ──start at a common moment────>
+//	          ──end─────────────────────────>           to end the load early; otherwise after the outcomes
 //	          <──outcomes────────────────────
 package generator

@@ -20,16 +20,17 @@ type Local struct{}
 // Number returns 1.
 func (Local) Number() int { return 1 }
 
-// Run prepares all jobs, calls ready, starts the jobs together, and returns an outcome for each.
-func (Local) Run(ctx context.Context, d *demo.Demo, jobs []people.Job, ready func()) ([]*people.Outcome, error) {
-	return carryOut(ctx, d, jobs, func() (time.Time, error) {
+// Run prepares all jobs, calls ready, starts the jobs together, and returns an outcome for each. If end is closed, open
+// loops end early.
+func (Local) Run(ctx context.Context, d *demo.Demo, jobs []people.Job, ready func(), end <-chan struct{}) ([]*people.Outcome, error) {
+	return carryOut(ctx, d, jobs, end, func() (time.Time, error) {
 		ready()
 		return time.Now().Add(lead), nil
 	})
 }
 
 // carryOut prepares the jobs, calls start for the start time, and runs them together.
-func carryOut(ctx context.Context, d *demo.Demo, jobs []people.Job, start func() (time.Time, error)) ([]*people.Outcome, error) {
+func carryOut(ctx context.Context, d *demo.Demo, jobs []people.Job, end <-chan struct{}, start func() (time.Time, error)) ([]*people.Outcome, error) {
 	prepared := make([]*people.Prepared, 0, len(jobs))
 	defer func() {
 		for _, p := range prepared {
@@ -52,7 +53,7 @@ func carryOut(ctx context.Context, d *demo.Demo, jobs []people.Job, start func()
 	outcomes, errs := make([]*people.Outcome, len(jobs)), make([]error, len(jobs))
 	var group sync.WaitGroup
 	for i, p := range prepared {
-		p.Start = at
+		p.Start, p.End = at, end
 		group.Go(func() {
 			if outcomes[i], errs[i] = p.Run(ctx); errs[i] != nil {
 				errs[i] = fmt.Errorf("generator: %s: %w", jobs[i].Name, errs[i])

@@ -94,9 +94,11 @@ func TestServe_EndsWithItsInputAndReportsErrors(t *testing.T) {
 	f(string(text)+"\n"+string(text), "none.pem", true)
 }
 
-func TestServe_ARemoteLoadStopsWhenItsInputEnds(t *testing.T) {
+// debits returns a bank that needs no files and knows no request, and a minute of debits for it.
+func debits(t *testing.T) (*demo.Demo, people.Job) {
+	t.Helper()
 	server := httptest.NewTLSServer(nil)
-	defer server.Close()
+	t.Cleanup(server.Close)
 	key, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
 	if err != nil {
 		t.Fatal(err)
@@ -112,6 +114,11 @@ func TestServe_ARemoteLoadStopsWhenItsInputEnds(t *testing.T) {
 	j.Kind = people.Debit
 	j.Mandates = []string{"mandate"}
 	j.Measure = time.Minute
+	return bank, j
+}
+
+func TestServe_ARemoteLoadStopsWhenItsInputEnds(t *testing.T) {
+	bank, j := debits(t)
 	f := func(end, want error) {
 		t.Helper()
 		var in, out bytes.Buffer
@@ -126,12 +133,35 @@ func TestServe_ARemoteLoadStopsWhenItsInputEnds(t *testing.T) {
 	f(io.ErrClosedPipe, io.ErrClosedPipe)
 }
 
+func TestProcesses_EndEarlyOnlyTheRunThatIsToldTo(t *testing.T) {
+	bank, j := debits(t)
+	p := children(t, 2, "serve")
+	f := func(measure time.Duration, early bool) {
+		t.Helper()
+		j.Measure = measure
+		end := make(chan struct{})
+		if early {
+			close(end)
+		}
+		o, err := p.Run(t.Context(), bank, []people.Job{j}, func() {}, end)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r := o[0].Load; r.Offered == 0 || (r.Elapsed < measure) != early {
+			t.Errorf("early %v: %d offered in %v of %v", early, r.Offered, r.Elapsed, measure)
+		}
+	}
+	f(time.Second/2, false)
+	f(time.Minute, true)
+	f(time.Second/2, false)
+}
+
 func TestProcesses_ErrorsNameTheProcess(t *testing.T) {
-	if _, err := children(t, 2, "serve").Run(t.Context(), noBank(t), []people.Job{job()}, func() {}); err == nil ||
+	if _, err := children(t, 2, "serve").Run(t.Context(), noBank(t), []people.Job{job()}, func() {}, nil); err == nil ||
 		!strings.Contains(err.Error(), "process 1 of 2") || !strings.Contains(err.Error(), "process 2 of 2") || !strings.Contains(err.Error(), "none.pem") {
 		t.Errorf("%v", err)
 	}
-	if _, err := children(t, 1, "die").Run(t.Context(), noBank(t), []people.Job{job()}, func() {}); err == nil || !strings.Contains(err.Error(), "process 1 of 1") {
+	if _, err := children(t, 1, "die").Run(t.Context(), noBank(t), []people.Job{job()}, func() {}, nil); err == nil || !strings.Contains(err.Error(), "process 1 of 1") {
 		t.Errorf("%v", err)
 	}
 }
@@ -140,7 +170,7 @@ func TestProcesses_EndWhenTheRunIsCancelled(t *testing.T) {
 	p := children(t, 2, "serve")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := p.Run(ctx, noBank(t), []people.Job{job()}, func() {}); err == nil {
+	if _, err := p.Run(ctx, noBank(t), []people.Job{job()}, func() {}, nil); err == nil {
 		t.Error("a cancelled run returned no error")
 	}
 }

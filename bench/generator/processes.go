@@ -18,7 +18,7 @@ import (
 	"netbank/bench/people"
 )
 
-// order is a message to a process: first the jobs, then the start time.
+// order is a message to a process: first the jobs, then the start time, then an empty one for the end.
 type order struct {
 	Demo  string       `json:"demo,omitempty"` // folder of demo.json
 	Bank  *demo.Demo   `json:"bank,omitempty"` // instead of Demo, if it needs no files: the process may be on another machine
@@ -51,6 +51,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		answer := report{}
 		running, stop := context.WithCancel(ctx)
 		var listener sync.WaitGroup
+		end := make(chan struct{})
 		err := func() (err error) {
 			if o.Bank != nil {
 				d, dir = o.Bank, ""
@@ -60,7 +61,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 				}
 				dir = o.Demo
 			}
-			answer.Outcomes, err = carryOut(running, d, o.Jobs, func() (time.Time, error) {
+			answer.Outcomes, err = carryOut(running, d, o.Jobs, end, func() (time.Time, error) {
 				if err := reports.Encode(report{Ready: true}); err != nil {
 					return time.Time{}, err
 				}
@@ -68,13 +69,12 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 				if err := readOrder(&start); err != nil {
 					return time.Time{}, fmt.Errorf("generator: no start came: %w", err)
 				}
-				if o.Bank != nil { // no signal reaches another machine, so the end of the input stops the load
-					listener.Go(func() {
-						if orders.PeekKind() == jsontext.KindInvalid {
-							stop()
-						}
-					})
-				}
+				listener.Go(func() {
+					if readOrder(new(order)) != nil {
+						stop() // no signal reaches another machine, so the end of the input cancels the load
+					}
+					close(end)
+				})
 				return start.Start, nil
 			})
 			return err
@@ -155,7 +155,7 @@ func (p *Processes) Close() {
 
 // Run gives every process its share of the jobs and merges the outcomes. After an error, or when ctx has ended, the
 // processes can only be closed.
-func (p *Processes) Run(ctx context.Context, d *demo.Demo, jobs []people.Job, ready func()) ([]*people.Outcome, error) {
+func (p *Processes) Run(ctx context.Context, d *demo.Demo, jobs []people.Job, ready func(), end <-chan struct{}) ([]*people.Outcome, error) {
 	stop := context.AfterFunc(ctx, func() {
 		for _, c := range p.children {
 			_ = c.cmd.Process.Kill()
@@ -191,7 +191,7 @@ func (p *Processes) Run(ctx context.Context, d *demo.Demo, jobs []people.Job, re
 		if err := c.orders.Encode(order{Start: start}); err != nil {
 			return err
 		}
-		r, err := c.hear()
+		r, err := c.hearOutcomes(end)
 		if err == nil && len(r.Outcomes) != len(jobs) {
 			err = fmt.Errorf("it gave %d outcomes of %d jobs", len(r.Outcomes), len(jobs))
 		}
@@ -225,6 +225,23 @@ func (p *Processes) each(do func(k int, c *child) error) error {
 	}
 	group.Wait()
 	return errors.Join(errs...)
+}
+
+// hearOutcomes reads the last message of a run. The process is told of the end exactly once: when end is closed, or
+// else after that message.
+func (c *child) hearOutcomes(end <-chan struct{}) (report, error) {
+	heard := make(chan struct{})
+	var sender sync.WaitGroup
+	defer sender.Wait()
+	defer close(heard)
+	sender.Go(func() {
+		select {
+		case <-end:
+		case <-heard:
+		}
+		_ = c.orders.Encode(order{}) // hear reports a process that is gone
+	})
+	return c.hear()
 }
 
 // hear reads the next message of a process.

@@ -39,6 +39,8 @@ type CrowdRun struct {
 	// Start is the zero of all offsets, the same for several processes. Zero means when the run is ready. If Start has
 	// passed, flows that were due since then count as late.
 	Start time.Time
+	// End, if it is closed, ends the load of Crowd early, with the next arrival. The grace counts from then.
+	End <-chan struct{}
 
 	pace pace // nil means that of the operating system
 }
@@ -91,8 +93,8 @@ type crowd struct {
 	*CrowdRun
 	ctx   context.Context // of the visits
 	tally *tally
-	busy  bool          // run by Busy, which counts flows by when they ended and not by when they were due
-	cut   time.Duration // when the grace ends
+	busy  bool         // run by Busy, which counts flows by when they ended and not by when they were due
+	cut   atomic.Int64 // when the grace ends
 	wait  sync.WaitGroup
 
 	underWay, most atomic.Int64
@@ -101,7 +103,8 @@ type crowd struct {
 
 // begin waits for the start. It returns the crowd and the function that ends it.
 func begin(ctx context.Context, run *CrowdRun) (*crowd, context.CancelFunc, error) {
-	c := &crowd{CrowdRun: run, tally: newTally(run.WarmUp, run.WarmUp+run.Measure, run.SLO, run.Steps), cut: run.load() + run.Grace}
+	c := &crowd{CrowdRun: run, tally: newTally(run.WarmUp, run.WarmUp+run.Measure, run.SLO, run.Steps)}
+	c.cut.Store(int64(run.load() + run.Grace))
 	c.tally.start = time.Now()
 	if !run.Start.IsZero() {
 		ahead := time.Until(run.Start)
@@ -113,7 +116,7 @@ func begin(ctx context.Context, run *CrowdRun) (*crowd, context.CancelFunc, erro
 		c.tally.start = c.tally.start.Add(ahead)
 	}
 	var cancel context.CancelFunc
-	c.ctx, cancel = context.WithDeadline(ctx, c.tally.start.Add(c.cut))
+	c.ctx, cancel = context.WithDeadline(ctx, c.tally.start.Add(run.load()+run.Grace))
 	return c, cancel, nil
 }
 
@@ -139,9 +142,18 @@ func Crowd(ctx context.Context, run CrowdRun, schedule *Schedule) (*Result, erro
 	// A goroutine whose flow has ended waits for the next flow, because its stack has grown already. So there are as
 	// many goroutines as there were flows at the same time.
 	free := make(chan arrival)
+	measured := run.Measure
 	c.wait.Go(func() {
 		defer close(free)
 		release(ctx, c.tally, schedule, pacing, func(a arrival, _ time.Duration) bool {
+			select {
+			case <-run.End:
+				schedule.until(a.intended)
+				measured = min(measured, max(0, a.intended-run.WarmUp))
+				c.cut.Store(int64(a.intended + run.Grace))
+				time.AfterFunc(run.Grace, cancel)
+			default:
+			}
 			if c.underWay.Load() >= int64(run.AtOnce) {
 				return false
 			}
@@ -159,7 +171,7 @@ func Crowd(ctx context.Context, run CrowdRun, schedule *Schedule) (*Result, erro
 		})
 	})
 	c.wait.Wait()
-	r := c.result()
+	r := c.result(measured)
 	r.Next = run.From + schedule.drawn
 	return r, ctx.Err()
 }
@@ -185,7 +197,7 @@ func (c *crowd) visit(n int64, intended time.Duration) {
 	done := v.Now()
 	c.underWay.Add(-1)
 	t.underWay(v.writer, done, -1)
-	if done >= c.cut && verdict.Outcome == Failed {
+	if done >= time.Duration(c.cut.Load()) && verdict.Outcome == Failed {
 		verdict = v.Ended() // it failed only because the run is over
 	}
 	if c.busy {
@@ -198,8 +210,8 @@ func (c *crowd) visit(n int64, intended time.Duration) {
 	t.end(v.writer, ended{measured: v.measured(done), closed: c.busy, at: done, latency: own(&verdict, done-intended)}, &verdict)
 }
 
-func (c *crowd) result() *Result {
-	r := c.tally.result(c.Measure)
+func (c *crowd) result(measured time.Duration) *Result {
+	r := c.tally.result(measured)
 	r.Lag = mergeHistograms(NewHistogram(), r.Lag)
 	r.AtOnce = c.most.Load()
 	return r
@@ -243,7 +255,7 @@ func Busy(ctx context.Context, run CrowdRun, n int) (*Result, error) {
 		})
 	}
 	c.wait.Wait()
-	r := c.result()
+	r := c.result(run.Measure)
 	if stopped.Load() != 0 {
 		// No flows are left, so the measured time ends with the last one.
 		r.Elapsed = max(0, time.Duration(c.last.Load())-run.WarmUp)

@@ -308,6 +308,34 @@ func TestUnfinishedFlowsAreAbandonedAfterTheGracePeriod(t *testing.T) {
 	})
 }
 
+func TestAnEarlyEndStopsArrivalsAndBeginsTheGrace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const warmUp, length, grace = time.Second, 10 * time.Second, 3 * time.Second
+		flow := func(v *Visit) Verdict {
+			if !v.Think(time.Duration(v.N%2) * time.Hour) {
+				return v.Ended()
+			}
+			return Verdict{}
+		}
+		end, began := make(chan struct{}), time.Now()
+		time.AfterFunc(warmUp+length, func() { close(end) })
+		run := CrowdRun{Flow: flow, WarmUp: warmUp, Measure: time.Hour, Grace: grace, End: end, pace: timers{}}
+		r, err := Crowd(t.Context(), run, scheduled(t, 3, 50, time.Hour))
+		if err != nil {
+			t.Fatal(err)
+		}
+		addsUp(t, r)
+		came := len(offsets(t, 3, Constant(50), warmUp+length)) + 1
+		last := offsets(t, 3, Constant(50), 2*length)[came-1]
+		if r.Offered+r.WarmUp != int64(came) || r.Elapsed != last-warmUp || time.Since(began) != last+grace {
+			t.Errorf("%d came in %v, and the run took %v; want %d, the last at %v", r.Offered+r.WarmUp, r.Elapsed, time.Since(began), came, last)
+		}
+		if r.Abandoned == 0 || r.Completed+r.Abandoned != r.Offered {
+			t.Errorf("%d completed and %d abandoned of %d", r.Completed, r.Abandoned, r.Offered)
+		}
+	})
+}
+
 func TestCoolDownKeepsTheServerBusyForTheLastMeasuredFlows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// A server of 10 a second, with a queue of two seconds, gets five times as many as it can serve, after up to
@@ -611,7 +639,8 @@ func TestCrowdSurvivesAServerThatDies(t *testing.T) {
 
 func BenchmarkVisit(b *testing.B) {
 	c := &crowd{CrowdRun: &CrowdRun{Steps: shopping[:1], Flow: func(v *Visit) Verdict { v.Step(0, Completed); return Verdict{} }}, ctx: b.Context()}
-	c.cut, c.tally = time.Hour, newTally(0, time.Hour, 0, c.Steps)
+	c.cut.Store(int64(time.Hour))
+	c.tally = newTally(0, time.Hour, 0, c.Steps)
 	c.tally.start = time.Now()
 	b.ReportAllocs()
 	for n := int64(0); b.Loop(); n++ {

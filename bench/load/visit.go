@@ -118,7 +118,7 @@ func (v *Visit) Context() context.Context { return v.crowd.ctx }
 // Within returns the timeout for a request for which a customer waits up to d: not beyond the end of the run's grace,
 // and at least a millisecond. See Client.DoWithin.
 func (v *Visit) Within(d time.Duration) time.Duration {
-	return max(min(d, v.crowd.cut-v.Now()), time.Millisecond)
+	return max(min(d, time.Duration(v.crowd.cut.Load())-v.Now()), time.Millisecond)
 }
 
 // Ended returns the verdict of a flow that stops because the run is over, after Think or Wait has returned false.

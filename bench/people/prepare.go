@@ -38,6 +38,8 @@ const (
 type Prepared struct {
 	// Start is when Run begins, for processes that share a job. Zero: at once.
 	Start time.Time
+	// End, if it is closed, ends an open loop early.
+	End <-chan struct{}
 
 	job             Job
 	maker           *Maker
@@ -49,7 +51,6 @@ type Prepared struct {
 	ready           []Checkout // for Confirm, in the order in which this process uses them
 	stock           []Order    // the same in all processes; with Job.InAdvance, one for each visit of this process
 	from            int64      // number of the run's first request
-	arrivals        int64      // of an open loop, in all shares together
 	index           [steps]int // into CrowdRun.Steps; negative: not recorded
 	took            time.Duration
 	ran             bool
@@ -147,12 +148,6 @@ func (p *Prepared) open(bank *Doors) (err error) {
 func (p *Prepared) prepare(ctx context.Context, bank *Doors) error {
 	j := &p.job
 	p.from = j.Number
-	if j.AtOnce == 0 {
-		var err error
-		if p.arrivals, err = j.Arrivals(); err != nil {
-			return err
-		}
-	}
 	createsPayments := j.Kind == Flow || j.Kind == Debit
 	if createsPayments && !j.InAdvance {
 		return nil
@@ -172,7 +167,10 @@ func (p *Prepared) prepare(ctx context.Context, bank *Doors) error {
 			return err
 		}
 	case Confirm, Flow:
-		turns := p.turns()
+		turns, err := p.turns()
+		if err != nil {
+			return err
+		}
 		if j.Kind == Confirm && turns > len(p.roster.members) {
 			return fmt.Errorf("people: %s: %d confirmations for %d customers in this process; seed more customers or offer less", j.Name, turns, len(p.roster.members))
 		}
@@ -192,11 +190,12 @@ func (p *Prepared) prepare(ctx context.Context, bank *Doors) error {
 }
 
 // turns returns the maximum number of flows that this process will start: those of the schedule, or one per customer.
-func (p *Prepared) turns() int {
+func (p *Prepared) turns() (int, error) {
 	if p.job.AtOnce > 0 {
-		return len(p.roster.members)
+		return len(p.roster.members), nil
 	}
-	return p.job.share(int(p.arrivals))
+	arrivals, err := p.job.Arrivals()
+	return p.job.share(int(arrivals)), err
 }
 
 // pool opens this process's share of a number of connections for the preparation.

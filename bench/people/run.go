@@ -46,7 +46,7 @@ func (p *Prepared) Run(ctx context.Context) (*Outcome, error) {
 func (p *Prepared) crowd() load.CrowdRun {
 	j := &p.job
 	run := load.CrowdRun{
-		Flow: p.flow(), Seed: j.Seed, WarmUp: j.WarmUp, Measure: j.Measure, CoolDown: j.CoolDown, Grace: j.Grace, From: p.from, Start: p.Start,
+		Flow: p.flow(), Seed: j.Seed, WarmUp: j.WarmUp, Measure: j.Measure, CoolDown: j.CoolDown, Grace: j.Grace, From: p.from, Start: p.Start, End: p.End,
 	}
 	for _, s := range j.steps() {
 		named := load.NamedStep{Name: s.String()}

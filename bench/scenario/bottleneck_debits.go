@@ -26,7 +26,7 @@ func (r *bottleneckRun) rushOfDebits(ctx context.Context) error {
 		Kind: people.Debit, Mandates: m.ids, Grace: overloadGrace, SLO: confirmObjective, Connections: customerConnections,
 		AtOnce: 1, Measure: time.Second / 2, // over before the core has answered, so there is no second debit
 	}
-	first, err := r.rig.Generators().Run(ctx, r.target.Demo, []people.Job{job}, func() {})
+	first, err := r.rig.Generators().Run(ctx, r.target.Demo, []people.Job{job}, func() {}, nil)
 	if err != nil {
 		return err
 	}

@@ -53,15 +53,15 @@ func (b *bench) onceMoreAtOnce() people.Habits {
 	return h
 }
 
-// disturbed lets customers use the bank for a warm-up and the given time. It calls disturb at the end of the warm-up.
-func (b *bench) disturbed(ctx context.Context, p report.Phase, habits people.Habits, during time.Duration, disturb func(ctx context.Context) error) (*people.Outcome, error) {
+// disturbed calls disturb after a warm-up. Customers come until it returns, however long the machine takes.
+func (b *bench) disturbed(ctx context.Context, p report.Phase, habits people.Habits, disturb func(ctx context.Context) error) (*people.Outcome, error) {
 	warmUp := b.warmUp() + habits.Think.Whole()
 	p.OfferedPerSecond, p.RequestsEach, p.Unit, p.Server = b.Rate, requestsEach[people.Flow], "payments", "bank"
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan error, 1)
+	b.end = make(chan struct{})
 	b.onStart = func() {
-		b.loadEnd = time.Now().Add(warmUp + during)
 		go func() {
 			err := pause(ctx, warmUp)
 			if err == nil {
@@ -70,11 +70,13 @@ func (b *bench) disturbed(ctx context.Context, p report.Phase, habits people.Hab
 			if err != nil {
 				cancel()
 			}
+			b.loadEnd = time.Now()
+			close(b.end)
 			done <- err
 		}()
 	}
 	o, err := b.alone(ctx, p, people.Job{
-		Kind: people.Flow, Curve: load.Constant(b.Rate), WarmUp: warmUp, Measure: during, Grace: clusterGrace, Habits: habits, SLO: stallObjective,
+		Kind: people.Flow, Curve: load.Constant(b.Rate), WarmUp: warmUp, Measure: load.MeasureMax - warmUp, Grace: clusterGrace, Habits: habits, SLO: stallObjective,
 		Connections: b.Connections, Trace: true,
 	})
 	started := b.onStart == nil
@@ -84,18 +86,10 @@ func (b *bench) disturbed(ctx context.Context, p report.Phase, habits people.Hab
 	if failed := <-done; failed != nil {
 		return nil, failed
 	}
-	return o, err
-}
-
-// underLoad makes changes to the cluster fail if they end after the load, because no customer would notice their end.
-func (b *bench) underLoad(changes func(ctx context.Context) error) func(ctx context.Context) error {
-	return func(ctx context.Context) error {
-		err := changes(ctx)
-		if late := time.Since(b.loadEnd); err == nil && late > 0 {
-			return fmt.Errorf("the changes to the cluster ended %v after the load; use more --seconds", late.Round(time.Millisecond))
-		}
-		return err
+	if err == nil && b.loadEnd.Sub(o.Start) > load.MeasureMax {
+		return nil, fmt.Errorf("the changes to the cluster outlasted the longest load, %v; use fewer --seconds", load.MeasureMax)
 	}
+	return o, err
 }
 
 // answers reports the confirmations without a definite answer.

@@ -50,18 +50,20 @@ func (slowCluster) Nodes(context.Context) ([]demo.Node, error) {
 func (slowCluster) Kill(context.Context, string) error          { return nil }
 func (c slowCluster) Start(ctx context.Context, _ string) error { return pause(ctx, c.start) }
 
-func TestSlowRestartsLeaveOutTheKillsThatTheLoadWouldNotOutlast(t *testing.T) {
-	for start, want := range map[time.Duration]int{time.Second: 10, 18 * time.Second: 5, time.Hour: 1} {
+func TestSlowRestartsDelayTheKillsAndLeaveNoneOut(t *testing.T) {
+	f := func(start, least, most time.Duration) {
 		synctest.Test(t, func(t *testing.T) {
 			b := &bench{Options: Options{Kills: 10, Seconds: 8}, result: &report.Result{Started: time.Now()}}
 			b.target = &Target{Cluster: slowCluster{start: start}}
-			b.loadEnd = time.Now().Add(80 * time.Second)
 			var events []report.Disturbance
-			if err := b.killLeaders(t.Context(), &events); err != nil || len(events) != want {
-				t.Errorf("restarts of %v: %d kills, %v; want %d", start, len(events), err, want)
+			err := b.killLeaders(t.Context(), &events)
+			if took := time.Since(b.result.Started); err != nil || len(events) != 10 || took < least || took > most {
+				t.Errorf("restarts of %v: %d kills in %v, %v; want 10 in %v to %v", start, len(events), took, err, least, most)
 			}
 		})
 	}
+	f(time.Second, 80*time.Second, 80*time.Second)
+	f(18*time.Second, 184*time.Second, 186*time.Second)
 }
 
 func TestQuantileIsOneOfTheValues(t *testing.T) {

@@ -34,8 +34,7 @@ func (b *bench) failover(ctx context.Context) error {
 	b.result.Asked = "What do customers notice when the leader dies, the node that decides about all payments? Customers come from the shop at a steady rate, sign in and confirm at any node. Again and again, " +
 		"the leader is killed without warning and started again a little later. Customers who get no answer or are refused try once more, immediately, but not a third time. " +
 		"Does every customer learn the payment's outcome, and how long does it take?"
-	during := time.Duration(b.Kills) * b.measure()
-	b.Plan(during + 70*time.Second)
+	b.Plan(time.Duration(b.Kills)*b.measure() + 70*time.Second)
 	if err := b.raise(ctx, Bank{PasswordHash: "cheap"}); err != nil {
 		return err
 	}
@@ -43,12 +42,9 @@ func (b *bench) failover(ctx context.Context) error {
 	b.Do(fmt.Sprintf("%.0f customers per second, %d kills", b.Rate, b.Kills))
 	var events []report.Disturbance
 	kill := func(ctx context.Context) error { return b.killLeaders(ctx, &events) }
-	o, err := b.disturbed(ctx, report.Phase{Name: "failover", What: "whole payments while leaders are killed"}, b.onceMoreAtOnce(), during, kill)
+	o, err := b.disturbed(ctx, report.Phase{Name: "failover", What: "whole payments while leaders are killed"}, b.onceMoreAtOnce(), kill)
 	if err != nil {
 		return err
-	}
-	if len(events) < b.Kills {
-		b.note("Only %d of %d kills were made, because restarts took longer than %v. Use more --seconds.", len(events), b.Kills, b.measure())
 	}
 	stallsOf(o.Confirmations, events, b.result.Started, b.loadEnd)
 	b.result.Disturbances = events
@@ -73,8 +69,8 @@ func (b *bench) failover(ctx context.Context) error {
 	return b.audit(ctx, "")
 }
 
-// killLeaders kills the leader once in every period. Slow restarts delay the kills; those that the load would not
-// outlast by half a period are left out.
+// killLeaders kills the leader once in every period. Slow restarts delay the kills. The last restart is followed by at
+// least half a period.
 func (b *bench) killLeaders(ctx context.Context, events *[]report.Disturbance) error {
 	random := rand.New(rand.NewPCG(b.Seed, 1))
 	began := time.Now()
@@ -85,16 +81,13 @@ func (b *bench) killLeaders(ctx context.Context, events *[]report.Disturbance) e
 		if err := pause(ctx, time.Until(at)); err != nil {
 			return err
 		}
-		if i > 0 && time.Until(b.loadEnd) < b.measure()/2 {
-			break
-		}
 		e, err := b.killLeader(ctx)
 		if err != nil {
 			return err
 		}
 		*events = append(*events, e)
 	}
-	return nil
+	return pause(ctx, max(time.Duration(b.Kills)*b.measure()-time.Since(began), b.measure()/2))
 }
 
 // killLeader kills the leader, starts it again after the downtime, and waits until it is ready.

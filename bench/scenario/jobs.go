@@ -134,7 +134,7 @@ func (b *bench) together(ctx context.Context, phases []report.Phase, jobs []peop
 			b.onStart = nil
 			start()
 		}
-	})
+	}, b.end)
 	if gone := b.rig.Alive(); gone != nil {
 		return nil, gone
 	}

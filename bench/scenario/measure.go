@@ -28,11 +28,12 @@ type bench struct {
 	result  *report.Result
 	target  *Target
 	auditor *audit.Bank
-	jobs    int       // number of jobs so far
-	pools   *pools    // only for scenarios that call beside
-	onStart func()    // called once, when the next load starts
-	loadEnd time.Time // when the last customer of a disturbed load is due
-	top     peak      // of the core, in overload and peers-overload
+	jobs    int           // number of jobs so far
+	pools   *pools        // only for scenarios that call beside
+	onStart func()        // called once, when the next load starts
+	end     chan struct{} // closed to end a disturbed load
+	loadEnd time.Time     // when it was closed
+	top     peak          // of the core, in overload and peers-overload
 	// The following fields belong to the current bank.
 	webhooks *people.Webhooks
 	phones   *people.Phones // only for debits beside a baseline

@@ -27,8 +27,7 @@ func (b *bench) rolling(ctx context.Context) error {
 	b.result.Asked = "What do customers notice of an upgrade? One after the other, every node is stopped and started again. Then a coordinator fails and loses its disk, " +
 		"and a new one replaces it. Customers who get no answer or are refused try once more, immediately, but not a third time. Does anybody need a third try?"
 	steps := b.Nodes + b.Workers + 1
-	during := time.Duration(steps) * b.measure()
-	b.Plan(during + 70*time.Second)
+	b.Plan(time.Duration(steps)*b.measure() + 70*time.Second)
 	if err := b.raise(ctx, Bank{PasswordHash: "cheap"}); err != nil {
 		return err
 	}
@@ -37,7 +36,7 @@ func (b *bench) rolling(ctx context.Context) error {
 	var events []report.Disturbance
 	roll := func(ctx context.Context) error { return b.roll(ctx, &events) }
 	phase := report.Phase{Name: "rolling", What: "whole payments while nodes are restarted and replaced"}
-	o, err := b.disturbed(ctx, phase, b.onceMoreAtOnce(), during, b.underLoad(roll))
+	o, err := b.disturbed(ctx, phase, b.onceMoreAtOnce(), roll)
 	if err != nil {
 		return err
 	}
@@ -76,7 +75,7 @@ func (b *bench) roll(ctx context.Context, events *[]report.Disturbance) error {
 		e.ReadyMs = float64(time.Since(began)) / 1e6
 		*events = append(*events, e)
 		// Leave time for the effects of this step, so that they are not attributed to the next one.
-		return pause(ctx, max(b.measure()-time.Since(began)-time.Second, b.measure()/8))
+		return pause(ctx, max(b.measure()-time.Since(began), b.measure()/8))
 	}
 	c := b.target.Cluster
 	for _, n := range nodes {

@@ -40,10 +40,6 @@ const (
 	scaleTolerance = .1
 	// firstPaymentWait is how long to wait for a new worker's first payment after the command has returned.
 	firstPaymentWait = 6 * time.Second
-	// commandsRoom is additional time for the two commands, and killRoom is what the death of a leader during a command
-	// may add.
-	commandsRoom = 6 * time.Second
-	killRoom     = 5 * time.Second
 	// scalePoll is the interval in which new workers are observed.
 	scalePoll = 20 * time.Millisecond
 	// overCapacity is the rate of new customers, relative to what the highest number of workers can sign in.
@@ -71,11 +67,7 @@ func (b *bench) scaleOut(ctx context.Context) error {
 	b.result.Asked = fmt.Sprintf("In 2010, one bank closed for an hour to add machines. Here, more customers come than %d workers can sign in. Each worker is limited to %v sign-ins per second, and coordinators serve no customers. "+
 		"With the product's own command, an operator scales to %d workers, and later back to %d. How soon does a new worker handle a payment, how many more customers can sign in, and does any request fail?",
 		b.Workers, b.WorkerSignIns, b.WorkersAfter, b.Workers)
-	during := 3*b.measure() + 2*b.settle() + commandsRoom
-	if b.KillLeader {
-		during += killRoom
-	}
-	b.Plan(during + clusterGrace)
+	b.Plan(3*b.measure() + 2*b.settle() + clusterGrace)
 	if err := b.raise(ctx, Bank{PasswordHash: "cheap", Wished: true, WorkersFirst: true, WorkerSignIns: b.WorkerSignIns, Balancer: b.Balancer}); err != nil {
 		return err
 	}
@@ -89,7 +81,7 @@ func (b *bench) scaleOut(ctx context.Context) error {
 	habits.Own, habits.Tries, habits.Watch = true, scaleTries, clusterWatch
 	s := scaling{bench: b}
 	phase := report.Phase{Name: "scale-out", What: "whole payments, including the sign-in, while the number of workers changes"}
-	o, err := b.disturbed(ctx, phase, habits, during, b.underLoad(s.run))
+	o, err := b.disturbed(ctx, phase, habits, s.run)
 	if err != nil {
 		return err
 	}
@@ -107,8 +99,7 @@ type scaling struct {
 // span is a period of the run.
 type span struct{ from, until time.Time }
 
-// run changes the number of workers. The load continues until its own end, so that all measured customers have to share
-// the bank.
+// run changes the number of workers.
 func (s *scaling) run(ctx context.Context) (err error) {
 	if s.spans[0], err = s.quiet(ctx, time.Now()); err != nil {
 		return err

@@ -111,8 +111,8 @@ type Rig interface {
 // Generators run jobs at the same time. All processes share each job.
 type Generators interface {
 	// Run returns one outcome per job, in the same order. It calls ready after the preparation, right before the load
-	// starts.
-	Run(ctx context.Context, d *demo.Demo, jobs []people.Job, ready func()) ([]*people.Outcome, error)
+	// starts. If end is closed, open loops end early.
+	Run(ctx context.Context, d *demo.Demo, jobs []people.Job, ready func(), end <-chan struct{}) ([]*people.Outcome, error)
 	// Number returns the number of processes.
 	Number() int
 }

@@ -116,7 +116,7 @@ func (r *recorded) Generators() Generators { return r }
 func (r *recorded) Alive() error           { return nil }
 func (r *recorded) Number() int            { return 1 }
 
-func (r *recorded) Run(_ context.Context, _ *demo.Demo, jobs []people.Job, ready func()) ([]*people.Outcome, error) {
+func (r *recorded) Run(_ context.Context, _ *demo.Demo, jobs []people.Job, ready func(), _ <-chan struct{}) ([]*people.Outcome, error) {
 	ready()
 	r.jobs = append(r.jobs, jobs...)
 	outcomes := make([]*people.Outcome, len(jobs))

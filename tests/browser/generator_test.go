@@ -79,7 +79,7 @@ func (v *visitor) compareWithGenerator(widePercent int) {
 			arrivals, err = job.Arrivals()
 			v.failed(err)
 		}
-		_, err := generator.Local{}.Run(v.t.Context(), &bank, []people.Job{job}, func() {})
+		_, err := generator.Local{}.Run(v.t.Context(), &bank, []people.Job{job}, func() {}, nil)
 		v.failed(err)
 	})
 	if v.t.Logf("Chromium requests %v", want); !maps.Equal(got, want) {

@@ -99,7 +99,7 @@ func TestFailoverAndRollingMeasureARealCluster(t *testing.T) {
 		}
 	}
 	f(1, "failover", "--kills", "1", "--seconds", "8")
-	f(6, "rolling", "--seconds", "7") // restarts must end before the load does, also on a machine that is much too busy
+	f(6, "rolling", "--seconds", "4")
 }
 
 // Four banks are audited. How long anybody waits is not looked at.

@@ -127,7 +127,7 @@ func (c *crowd) come(ctx, coming context.Context) {
 }
 
 func (c *crowd) run(ctx context.Context, j people.Job) {
-	outcomes, err := generator.Local{}.Run(ctx, c.demo, []people.Job{j}, func() {})
+	outcomes, err := generator.Local{}.Run(ctx, c.demo, []people.Job{j}, func() {}, nil)
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	if j.Trace {

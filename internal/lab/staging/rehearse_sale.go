@@ -48,7 +48,7 @@ type sale struct {
 	mix        map[string]int // percent
 	customers  map[string]people.Range
 	passkeys   []people.Passkey
-	generate   func(context.Context, *demo.Demo, []people.Job, func()) ([]*people.Outcome, error)
+	generate   func(context.Context, *demo.Demo, []people.Job, func(), <-chan struct{}) ([]*people.Outcome, error)
 	sent       int64
 	told       []audit.Told
 	provider   bool // the bank has an identity provider
@@ -185,7 +185,7 @@ func (s *sale) step(ctx context.Context, rate int) (step rehearsal.Step, _ error
 		seen    rehearsal.Observation
 	)
 	watching, stop := context.WithCancel(ctx)
-	outcomes, err := s.generate(ctx, s.bank, jobs, func() { watcher.Go(func() { seen = s.watch(watching, rate) }) })
+	outcomes, err := s.generate(ctx, s.bank, jobs, func() { watcher.Go(func() { seen = s.watch(watching, rate) }) }, nil)
 	stop()
 	if watcher.Wait(); err != nil {
 		return step, err
